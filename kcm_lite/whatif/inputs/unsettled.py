@@ -14,6 +14,7 @@ from kcm_lite.api.batch import Job, is_job_finished
 from kcm_lite.api.codec.yaml import Document
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object, controller_of
+from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal
 from kcm_lite.sim.manifests.exported import deployment_of
 from kcm_lite.sim.manifests.reading import Key, Loaded, key_of
 from kcm_lite.sim.manifests.workloadkinds import CONVERGING, LONG_RUNNING
@@ -24,7 +25,7 @@ _OWNER_KINDS = {(kind.API_VERSION, kind.KIND) for kind in CONVERGING}
 
 
 def unsettled_objects(items: Sequence[tuple[Loaded, Document]], home: str) -> Iterator[Unsettled]:
-    """Yield the unfinished rollouts and Jobs, and the pods whose workloads are missing.
+    """Yield the unfinished rollouts and Jobs, and the unfinished pods that no workload covers.
 
     Args:
         home: The namespace that messages do not name.
@@ -47,7 +48,14 @@ def _why_unsettled(obj: Any, known: Mapping[Key, Object]) -> str:
     owner = _workload_of(obj)
     if owner in known:  # the owner's status covers this object
         return ""
-    if isinstance(obj, Pod) and owner:
+    if isinstance(obj, Pod):
+        if not owner:
+            has_settled = is_pod_ready(obj) or is_pod_terminal(obj)
+            return "" if has_settled else "was not ready when it was exported"
+        # A finalizer that holds a finished pod can also block the deletion of its workload.
+        is_held = obj.metadata.deletion_timestamp is not None and obj.metadata.finalizers
+        if is_pod_terminal(obj) and not is_held:
+            return ""
         has_deployment = (Deployment.API_VERSION, Deployment.KIND, *deployment_of(obj)) in known
         return "" if has_deployment else f"belongs to {owner[1]}/{owner[3]}, which the dump lacks"
     is_paused = isinstance(obj, Deployment) and obj.spec.paused

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from kcm_lite import Cluster, workload
+from tests.support.manifests import pod_with
 from tests.support.simulate import simulate, upgrade
 
 pytestmark = pytest.mark.usefixtures("in_tmp_path")
@@ -97,3 +98,24 @@ def test_every_report_names_the_objects():
     for text in (report.out, *(Path(name).read_text("utf-8") for name in files[1::2])):
         assert "CANNOT TELL (stuck): the dump has 1 unsettled object" in text
         assert message in text and "PASSED" not in text
+
+
+@pytest.mark.parametrize("owner", [None, "Widget"])
+def test_a_pod_without_a_workload_must_be_ready_or_finished(owner):
+    ref = {"apiVersion": "example.com/v1", "kind": owner, "name": "a", "uid": "1"}
+
+    def check(dump):
+        dump[0]["metadata"]["ownerReferences"] = [ref | {"controller": True}] if owner else []
+        return simulate(dump, *STUCK)
+
+    assert undecided(check(starting(pod_with()))) == ["Pod/p"]
+    assert check(dump_of(pod_with())).code == 0
+    assert check(dump_of(pod_with({"command": ["true"]}, restartPolicy="Never"))).code == 0
+
+
+@pytest.mark.parametrize("command", ["true", "false"])
+def test_a_finished_pod_does_not_need_its_job(command):
+    _, pod = dump_of(workload("Job", "work", command=command, backoffLimit=0))
+    assert simulate([pod], *STUCK).code == 0
+    pod["metadata"] |= {"deletionTimestamp": "2026-01-01T00:00:00Z", "finalizers": ["a.b/c"]}
+    assert undecided(simulate([pod], *STUCK)) == [f"Pod/{pod['metadata']['name']}"]
