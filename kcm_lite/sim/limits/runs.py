@@ -36,6 +36,7 @@ class RunLimits:
         self._controllers = controllers
         self._is_enforced = False
         self._past_runs = 0
+        self._old_excess = math.inf  # the time of the first run past the limit without an upgrade
         self._last_jobs: dict[str, str] = {}  # their names, by the UID of the CronJob
 
     def enforce(self) -> None:
@@ -64,11 +65,17 @@ class RunLimits:
         if seconds == -math.inf or seconds > LONGEST_SPAN:
             raise LimitError.of(f"cannot advance by {seconds} s; pass {TOO_LONG}").at(argument)
 
+    def expect_comparison(self, until: float) -> None:
+        """Let `check_scenario` suggest a time that also suits a run with the current CronJobs."""
+        now = self._registry.clock.time()
+        if (excess := self._first_excess(until - now)) is not None:
+            self._old_excess = now + excess
+
     def check_scenario(self, until: float) -> None:
         """Raise a `LimitError` if the current CronJobs have too many runs until that time."""
         now = self._registry.clock.time()
         if (excess := self._first_excess(until - now)) is not None:
-            fits = _duration_below(now + excess)
+            fits = _duration_below(min(now + excess, self._old_excess))
             raise _too_many_runs(f"set --until {fits}, or until: {fits} in a scenario")
 
     def _first_excess(self, seconds: float) -> float | None:

@@ -9,7 +9,7 @@ from kcm_lite.api.core import Namespace
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.manifests.kinds import Unknown, resource_named
 from kcm_lite.sim.scenario.parse import Scenario
-from kcm_lite.sim.scenario.steps import Step, objects_of
+from kcm_lite.sim.scenario.steps import Step, attempt, objects_of
 
 
 def check_cron_runs(cluster: Cluster, remaining: Iterable[Step], scenario: Scenario) -> None:
@@ -19,6 +19,15 @@ def check_cron_runs(cluster: Cluster, remaining: Iterable[Step], scenario: Scena
     until = scenario.until
     change = next((step.at for step in remaining if changes_schedules(step)), until)
     cluster._run_limits.check_scenario(min(change, until))
+
+
+def apply_upgrade(cluster: Cluster, step: Step, remaining: Iterable[Step], until: float) -> None:
+    """Perform ``--apply``, so that `check_cron_runs` knows the CronJobs of both versions."""
+    cluster._run_limits.expect_comparison(until)  # the checks also run the old version
+    attempt(cluster, step)
+    latest = min([until, *(later.at for later in remaining)])
+    while cluster.operations.helm_is_running and cluster.now < latest:  # its hooks come first
+        cluster.run_until(min(cluster.now + 1, latest))
 
 
 def changes_schedules(step: Step) -> bool:

@@ -72,6 +72,11 @@ def _demands(obj: object) -> object:
 def _try_out(run: Run, cron_jobs: Sequence[CronJob]) -> Iterator[tuple[Ref, str]]:
     """Run a trial Job for each CronJob, and yield each blocked CronJob with the cause."""
     steps, end = [*run.scenario.actions], run.scenario.until
+    # The trials extend the run, in which more scheduled runs could exceed the simulation's limit.
+    for cron_job in run.cluster.objects(CronJob, namespace=""):
+        kind, namespace, name = ref_to(cron_job)
+        target = {"kind": kind, "namespace": namespace, "name": name}
+        steps.append(Step(end, "patch", {**target, "patch": {"spec": {"suspend": True}}}, ""))
     trials = {}
     for cron_job in cron_jobs:
         meta, template = cron_job.metadata, cron_job.spec.job_template
