@@ -33,7 +33,7 @@ from kcm_lite.sim.input.durations import parse_duration
 from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.manager.cluster import ManagedCluster, ManagerExit
 from kcm_lite.sim.manager.realtime import live
-from kcm_lite.sim.scenario.evidence.outcomes import outcomes_of
+from kcm_lite.sim.scenario.evidence.outcomes import scenario_outcomes
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.run import Run, play
 from kcm_lite.sim.snapshots.restore import location_of
@@ -292,7 +292,7 @@ def manage(completed: CompletedConfig, scenario: Scenario) -> tuple[Run, str]:
         play(cluster, scenario)
     except ManagerExit as error:
         why, scenario = str(error), replace(scenario, until=cluster.now)
-    return Run(scenario, cluster, outcomes_of(cluster, scenario.expect)), why
+    return Run(scenario, cluster, scenario_outcomes(cluster, scenario)), why
 
 
 def skipped(run: Run) -> list[str]:

@@ -42,6 +42,7 @@ from kcm_lite.sim.report.history import noted
 from kcm_lite.sim.report.tables import Table
 from kcm_lite.sim.report.timeline import Line, around, timeline
 from kcm_lite.sim.report.wording import MAX_NAMES, counted, omitted
+from kcm_lite.sim.scenario.evidence.effects import EFFECT
 from kcm_lite.sim.scenario.evidence.notes import assertion_notes
 from kcm_lite.sim.scenario.expect import Outcome
 from kcm_lite.sim.scenario.parse import Scenario
@@ -214,7 +215,7 @@ def verdicts(run: Run) -> list[WorkloadOutcome]:
 def failure_line(outcome: Outcome) -> str:
     """Say when an assertion has failed, and which value was found."""
     expectation = outcome.expectation
-    if expectation.subject == "pods" and isinstance(outcome.found, str):  # an unknown name
+    if expectation.subject in ("pods", EFFECT) and isinstance(outcome.found, str):  # a reason
         return f"FAILED {expectation.where} ({expectation.text}): {outcome.found}"
     what = {
         "at": f"not true at {stamp(outcome.t)}",

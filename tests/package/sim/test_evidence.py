@@ -6,7 +6,7 @@ from kcm_lite import Cluster, workload
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.testing import assert_expected
 from tests.support.library import cluster_after, cron_job, job, new_cluster, web
-from tests.support.manifests import config_map, crd, widget
+from tests.support.manifests import config_map, crd, stateful_set, widget
 from tests.support.simulate import container, simulate, simulate_scenario, upgrade
 
 pytestmark = pytest.mark.usefixtures("intended_notes")
@@ -261,3 +261,38 @@ def test_a_limit_on_unknown_pods_fails(cluster, names, message, in_tmp_path):
 def test_a_limit_on_known_pods_passes_although_none_matches(cluster):
     for names in ({"labels": {"app": "held"}}, {"owner": "held"}, {"node": "node-3"}):
         assert_expected(cluster, {"pods": names | {"phase": "Succeeded"}, "count": 0})
+
+
+@pytest.fixture(scope="module")
+def held_up():
+    """Only the first pod of each workload exists."""
+    indexed = workload("Job", "work", completionMode="Indexed", completions=3, command="sleep 99")
+    manifests = [stateful_set(3), stateful_set(2, "late", ordinals={"start": 5}), indexed]
+    with cluster_after(manifests, 10, profile={"neverReady": True}) as cluster:
+        yield cluster
+
+
+@pytest.mark.parametrize(
+    ("pods", "is_desired"),
+    [
+        ({"name": "db-1"}, True),
+        ({"name": "late-6"}, True),
+        ({"labels": {"app": "db", "apps.kubernetes.io/pod-index": "2"}}, True),
+        ({"labels": {"statefulset.kubernetes.io/pod-name": "db-2"}}, True),
+        ({"labels": {"job-name": "work", "batch.kubernetes.io/job-completion-index": "2"}}, True),
+        ({"name": "bd-1"}, False),
+        ({"name": "db-3"}, False),
+        ({"name": "db-01"}, False),
+        ({"name": "late-1"}, False),
+        ({"name": "work-1"}, False),
+        ({"labels": {"app": "late", "apps.kubernetes.io/pod-index": "2"}}, False),
+        ({"labels": {"batch.kubernetes.io/job-completion-index": "3"}}, False),
+    ],
+)
+def test_a_filter_can_name_a_pod_that_a_workload_would_create(held_up, pods, is_desired):
+    entry = {"pods": pods | {"phase": "Running"}, "count": 0}
+    if is_desired:
+        assert_expected(held_up, entry)
+    else:
+        with pytest.raises(AssertionError, match="use count: 0 without phase, ready or deleting"):
+            assert_expected(held_up, entry)

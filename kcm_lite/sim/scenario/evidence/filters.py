@@ -1,22 +1,25 @@
 """Check that each word in an assertion's filter means something in the run.
 
 ``pods: {labels: {app: wbe}}`` counts 0 whatever happens, because the run has no such label. Every
-*name* in a filter must therefore have existed. A *reason* is different, because asserting that it
-never occurs is ordinary. It is reported only if the run has one that is spelled almost the same.
+*name* in a filter must therefore have existed, or be one that a workload would give to a pod.
+A *reason* is different, because asserting that it never occurs is ordinary. It is reported only if
+the run has one that is spelled almost the same.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterator, Mapping
 from functools import cached_property
 from typing import Any
 
-from kcm_lite.api.apps import Deployment
-from kcm_lite.api.batch import CronJob, Job
+from kcm_lite.api.apps import Deployment, StatefulSet
+from kcm_lite.api.batch import COMPLETION_INDEX, CronJob, Job
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.api.objects.paths import value_at
 from kcm_lite.controllers.setup.builtin import ALL_BUILDS
+from kcm_lite.controllers.statefulset.identity import POD_INDEX_LABEL, POD_NAME_LABEL, ordinals
 from kcm_lite.sim.actions.newpods import pod_template
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.input.check import nearest
@@ -52,6 +55,9 @@ class Vocabulary:
     def unknown_object(self, key: Key) -> str:
         """Say if no object has had this key, and no request has tried to create one."""
         kind, namespace, name = key
+        namesakes = accepted_writes(self.cluster.trace, name=name)  # indexed, unlike the hints
+        if any((kind, namespace) == (o.KIND, o.metadata.namespace) for _, o in namesakes):
+            return ""
         known = {(o.metadata.namespace, o.metadata.name) for o in self.objects if kind == o.KIND}
         for write in self.cluster.trace.of(ApiWrite, verb="create", name=name):
             resource = self.cluster.server.kinds.named(write.resource)
@@ -83,12 +89,14 @@ class Vocabulary:
             case _, "object":
                 return self.unknown_object(value)
             case "pods", "labels":
-                return self._unknown_labels(value)
+                return self.unknown_labels(value)
             case "pods", "owner":
                 return self._unknown_owner(value)
             case "pods", "node":
                 return _unknown("node", value, self._names(Node))
             case "pods", "name":
+                if any(_identity(obj, {POD_NAME_LABEL: value}) for obj in self.objects):
+                    return ""
                 return _unknown("pod", value, self._names(Pod))
             case "writes", "name":
                 return self._unknown_name(value, terms.get("resource", [""])[0])
@@ -131,12 +139,15 @@ class Vocabulary:
         # Most controllers are named after the kind that they sync.
         return self._unknown_name(name, controller.removesuffix("-controller").replace("-", ""))
 
-    def _unknown_labels(self, labels: Mapping[str, str]) -> str:
-        """A template counts too, because a workload that creates no pods can be the point."""
+    def unknown_labels(self, labels: Mapping[str, str]) -> str:
+        """Say if no pod has had these labels.
+
+        A template counts too, because a workload that creates no pods can be the point.
+        """
         pairs: set[str] = set()
         for obj in self.objects:
             source = obj if isinstance(obj, Pod) else pod_template(obj)
-            own = value_at(source, "metadata.labels") or {}
+            own = {**(value_at(source, "metadata.labels") or {}), **_identity(obj, labels)}
             if labels.items() <= own.items():
                 return ""
             pairs.update(f"{key}: {value}" for key, value in own.items())
@@ -161,6 +172,22 @@ class Vocabulary:
         if any(trace.of(ApiWrite, agent=agent)) or any(trace.of(SyncEnd, controller=agent)):
             return ""
         return f"the built-in {name} did not run; enable it, or filter by something else"
+
+
+def _identity(workload: Object, wanted: Mapping[str, str]) -> dict[str, str]:
+    """Return the labels that identify the pod with a wanted name or index, if it is desired."""
+    name = wanted.get(POD_NAME_LABEL, "")
+    text = wanted.get(POD_INDEX_LABEL) or wanted.get(COMPLETION_INDEX) or name.rpartition("-")[2]
+    if not re.fullmatch("[0-9]{1,10}", text):
+        return {}
+    index = int(text)
+    if isinstance(workload, StatefulSet) and index in ordinals(workload):
+        own = f"{workload.metadata.name}-{index}"
+        return {POD_NAME_LABEL: own, POD_INDEX_LABEL: str(index)} if name in ("", own) else {}
+    job = workload.spec.job_template if isinstance(workload, CronJob) else workload
+    if not name and value_at(job, "spec.completionMode") == "Indexed":
+        return {COMPLETION_INDEX: str(index)} if index < value_at(job, "spec.completions") else {}
+    return {}
 
 
 def _unknown(noun: str, name: str, names: Collection[str]) -> str:

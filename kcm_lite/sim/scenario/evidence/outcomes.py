@@ -9,8 +9,17 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.scenario.evidence.effects import missing_effects
 from kcm_lite.sim.scenario.evidence.filters import Vocabulary
 from kcm_lite.sim.scenario.expect import Expectation, Outcome, evaluate
+from kcm_lite.sim.scenario.parse import Scenario
+
+_REMEDY = "to assert that there are no such pods, use count: 0 without phase, ready or deleting"
+
+
+def scenario_outcomes(cluster: Cluster, scenario: Scenario) -> tuple[Outcome, ...]:
+    """Return the outcomes of a scenario's assertions, and of its steps that had no effect."""
+    return *outcomes_of(cluster, scenario.expect), *missing_effects(cluster, scenario)
 
 
 def outcomes_of(cluster: Cluster, expectations: Iterable[Expectation]) -> tuple[Outcome, ...]:
@@ -24,7 +33,7 @@ def _with_known_names(vocabulary: Vocabulary, outcome: Outcome) -> Outcome:
     expectation = outcome.expectation
     if outcome.ok and not outcome.found and expects_pods(expectation):
         for _, text in vocabulary.doubts("pods", expectation._terms["pods"], outcome.t):
-            return Outcome(expectation, False, outcome.t, text)
+            return Outcome(expectation, False, outcome.t, f"{text}; {_REMEDY}")
     return outcome
 
 
