@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import math
 import sys
 import warnings
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import timedelta
 from typing import Any, SupportsFloat
 
@@ -15,7 +16,7 @@ from kcm_lite.api.meta import replace
 from kcm_lite.api.scheme import Resource
 from kcm_lite.apiserver.server import APIServer
 from kcm_lite.sim.input.check import BadInput, Check, Problem
-from kcm_lite.sim.input.durations import duration
+from kcm_lite.sim.input.durations import duration, parse_duration
 from kcm_lite.sim.nodes.profile import Exit, Match, Override, Profile
 from kcm_lite.sim.nodes.shape import NodeShape, check_shape
 from kcm_lite.util.escaping import escape_lines
@@ -33,11 +34,14 @@ def checked(check: Check, value: object, argument: str) -> Any:
 
 
 def seconds_of(value: Duration, argument: str) -> float:
-    """Convert a duration to seconds. The range of a number is for the caller to check."""
+    """Convert a duration to seconds. Its range is for the caller to check."""
     if isinstance(value, int | float):
         return value
     if isinstance(value, timedelta):
         return value.total_seconds()
+    if isinstance(value, str):
+        with suppress(ValueError):
+            return parse_duration(value, longest=math.inf)
     is_number = isinstance(value, SupportsFloat) and not isinstance(value, str)  # such as NumPy's
     return float(value if is_number else checked(duration, value, argument))
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable, Collection, Iterable, Mapping
 from datetime import datetime, timedelta
 from functools import wraps
@@ -14,7 +13,8 @@ from kcm_lite.api.validation.content import is_dns1123_label
 from kcm_lite.controllers.context import Gates
 from kcm_lite.manager.featuregates import FeatureGates, parse_version
 from kcm_lite.sim.arguments import seconds_of
-from kcm_lite.sim.input.check import BadInput, Problem
+from kcm_lite.sim.input.check import BadInput, Problem, integer
+from kcm_lite.sim.input.durations import LONGEST_SPAN, TOO_LONG
 
 _P = ParamSpec("_P")
 
@@ -66,7 +66,6 @@ _RULES = {
     ),
     "job_duration": _Rule(_is(Real, str, timedelta, type(None)), _DURATION),
     "qps": _Rule(_is_amount, "a number of requests per second, or 0 for no limit"),
-    "burst": _Rule(_is(Real), "an integer of at least 1, such as 30"),
     "controllers": _Rule(_are_names, 'a list of names, such as ["deployment", "replicaset"]'),
     "release": _Rule(lambda v: v is None or parse_version(v), 'a string, such as "1.34"'),
     "gates": _Rule(_is(Gates), 'a Gates object; to select a version, pass release="1.34"'),
@@ -84,14 +83,16 @@ _RULES = {
     "faults": _Rule(_are_entries, 'a list of faults, such as [{"fault": "crashManager", "at": 5}]'),
     "load": _Rule(_are_entries, "a list with the entries of a scenario's load section"),
     "heartbeat": _Rule(
-        lambda v: 0 < seconds_of(v, "heartbeat") < math.inf,
-        'a positive number of seconds, or a duration such as "10s"',
+        lambda v: 0 < seconds_of(v, "heartbeat") <= LONGEST_SPAN,
+        f'a positive number of seconds, or a duration such as "10s", and {TOO_LONG}',
     ),
     "settings": _Rule(
         _are_settings, 'flag names with numbers or strings, such as {"node-monitor-period": "1s"}'
     ),
     "root_ca": _Rule(_is(bytes, bytearray), 'PEM bytes, such as Path("ca.crt").read_bytes()'),
-    "lag": _Rule(lambda v: seconds_of(v, "lag") >= 0, _DURATION),
+    "lag": _Rule(
+        lambda v: 0 <= seconds_of(v, "lag") <= LONGEST_SPAN, f"{_DURATION}, and {TOO_LONG}"
+    ),
 }
 """``seed`` can be anything, and the parsers of ``profile`` and ``node`` explain their errors."""
 
@@ -108,11 +109,21 @@ def checks_arguments(init: Callable[_P, None]) -> Callable[_P, None]:
             for name, value in given.items()
             if name in _RULES and not _passes(_RULES[name], value)
         ]
+        if "burst" in given:
+            _check_burst(given["burst"], given.get("qps"), problems)
         if problems:
             raise BadInput(problems)
         init(*args, **kwargs)
 
     return checking
+
+
+def _check_burst(burst: object, qps: object, problems: list[Problem]) -> None:
+    if isinstance(burst, float) and burst.is_integer():  # as in a table's row that also has a float
+        burst = int(burst)
+    is_unused = isinstance(qps, Real) and qps == 0
+    if not (is_unused and isinstance(burst, int)):
+        integer(1)(burst, "burst", problems)
 
 
 def _passes(rule: _Rule, value: object) -> bool:

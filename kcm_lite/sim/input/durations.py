@@ -24,18 +24,18 @@ LONGEST_SPAN = 3650 * 86400.0
 TOO_LONG = "at most ten years (3650d)"
 
 
-def parse_duration(text: str) -> float:
+def parse_duration(text: str, longest: float = LONGEST_SPAN) -> float:
     """Parse a duration such as ``90``, ``1.5``, ``5m``, ``1h30m`` or ``2d`` into seconds.
 
     Raises:
-        ValueError: The format is invalid, or the duration exceeds `LONGEST_SPAN`.
+        ValueError: The format is invalid, or the duration exceeds ``longest``.
     """
     found = PATTERN.fullmatch(text.strip())
     if not found or not any(found.groups()):
         raise ValueError(f"got {show(text)}, want {ALLOWED}")
     units = zip(found.groups(), UNITS.values(), strict=True)
     seconds = sum(float(n) * unit for n, unit in units if n)
-    if seconds > LONGEST_SPAN:
+    if seconds > longest:
         raise ValueError(f"got {show(text)}, want {TOO_LONG}")
     return seconds
 

@@ -78,9 +78,10 @@ def wait(
     goal = Goal(cluster, target[0], obj, condition)
     if obj is None and (goal.is_deletion or not _may_be_created(cluster, target)):
         raise not_found(cluster, target)
-    limit = (
-        None if timeout is None else checked(duration, seconds_of(timeout, "timeout"), "timeout")
-    )
+    limit = None if timeout is None else seconds_of(timeout, "timeout")
+    if limit is not None:
+        cluster._run_limits.check_length(limit, "timeout")
+        checked(duration, limit, "timeout")
     waiter = _Waiter(cluster, target, obj, goal)
     version = str(cluster.server.store.revision)
     unsubscribe = cluster.server.subscribe(

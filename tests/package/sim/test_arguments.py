@@ -23,7 +23,6 @@ WRONG = [
     ("heartbeat", "soon"),
     ("job_duration", np.array([1, 2])),
     ("qps", "20"),
-    ("burst", None),
     ("controllers", 5),
     ("controllers", [Cluster]),
     ("release", 1.34),
@@ -42,6 +41,7 @@ WRONG = [
     ("load", {"metric": "cpu"}),
     ("heartbeat", -1),
     ("heartbeat", "0s"),
+    ("heartbeat", "3651d"),
     ("heartbeat", float("inf")),
     ("settings", ["node-monitor-period"]),
     ("settings", {"node-monitor-period": timedelta(seconds=1)}),
@@ -65,16 +65,23 @@ def test_a_parser_keeps_its_own_message(name, value):
         Sandbox(**{name: value}, controllers="*")
 
 
-@pytest.mark.parametrize("lag", [-1, timedelta(seconds=-1), "soon"])
+@pytest.mark.parametrize("lag", [-1, timedelta(seconds=-1), "soon", "3651d"])
 def test_a_wrong_lag_is_named_as_the_caller_did(lag):
     with pytest.raises(BadInput, match=r"^lag: got .*, want seconds, or a duration"):
         Sandbox(lag=lag)
 
 
+@pytest.mark.parametrize("cls", [Cluster, Sandbox])
+@pytest.mark.parametrize("burst", [2.5, 0, -1, "a", None, float("inf")])
+def test_a_burst_is_a_whole_number_of_requests(cls, burst):
+    with pytest.raises(BadInput, match=r"^burst: got \S+, want a whole number >= 1$"):
+        cls(controllers="*", burst=burst)
+
+
 def test_every_argument_is_tested():
     names = {*inspect.signature(Cluster).parameters, *inspect.signature(Sandbox).parameters}
     untested = names - {row[0] for row in WRONG} - set(PARSED)
-    assert untested == {"seed", "lag", "options", "_token_signer"}  # any value can be a seed
+    assert untested == {"seed", "lag", "burst", "options", "_token_signer"}  # a seed is anything
 
 
 def test_all_wrong_arguments_are_named_even_by_position():
@@ -99,7 +106,9 @@ def test_another_error_is_left_alone():
 @pytest.mark.parametrize(
     "options",
     [
-        {"nodes": np.int64(2), "burst": 2.5, "seed": -1},
+        {"nodes": np.int64(2), "burst": np.float64(30), "seed": -1},
+        {"qps": 0, "burst": 0},
+        {"qps": 0, "burst": -1},
         {"nodes": np.int32(0), "qps": 0, "controllers": iter(["deployment"]), "faults": {}},
     ],
 )

@@ -397,14 +397,20 @@ def test_no_argument_causes_a_recursion_error(build):
             call()
 
 
-@pytest.mark.parametrize("seconds", [float("inf"), float("-inf"), 1e300, 3650 * 86_400 + 1])
+@pytest.mark.parametrize(
+    "seconds", [float("inf"), float("-inf"), 1e300, 3650 * 86_400 + 1, "3651d"]
+)
 def test_time_advances_by_ten_years_and_no_more(seconds):
     cluster = Cluster()
-    for advance in cluster.run_for, cluster.run_until:
+    for advance in (
+        cluster.run_for,
+        cluster.run_until,
+        lambda t: cluster.wait("node/node-1", "Ready", timeout=t),
+    ):
         with pytest.raises(LimitError, match="ten years"):
             advance(seconds)
     cluster.run_for("3650d")
-    cluster.run_until(2 * cluster.now)
+    cluster.run_until("7300d")
 
 
 def test_pods_run_when_a_float_cannot_hold_the_time_in_nanoseconds():
@@ -414,7 +420,7 @@ def test_pods_run_when_a_float_cannot_hold_the_time_in_nanoseconds():
     assert cluster.created("pods") == 119
 
 
-@pytest.mark.parametrize("until", [1e9, float("inf")])
+@pytest.mark.parametrize("until", [1e9, "3651d", float("inf")])
 def test_settle_takes_any_upper_bound_if_the_cluster_becomes_idle(until):
     cluster = Cluster()
     cluster.apply(deployment())
