@@ -31,7 +31,7 @@ def command_result(container: Container, job_index: str = "", version: int = 2) 
     """Return how a container's command ends, or None if that depends on the image."""
     if not (argv := _command_line(container)):
         return None
-    if not container.extra.get("command") and script_of(argv) is None:
+    if not container.extra.get("command") and script_of(argv, version) is None:
         version = 1  # an argument such as "env" or "ls" may be a subcommand of the entrypoint
     variables = variables_of(container, job_index)
     return interpret(expand_references(argv, variables) or (), variables, version)

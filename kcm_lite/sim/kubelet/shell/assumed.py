@@ -27,10 +27,11 @@ MAX_RUNS = 64
 _COMPOUND = {"for", "while", "until", "case", "{", "[["}
 _AFFECTS_SHELL = re.compile(
     r"""(^|[;&|{\n]\s*+|\b(do|then|else|if|elif|while|until)\s++)
-    (exit(?![ ][1-9])|return|exec|eval|source|\.|trap|alias|set|p?kill|killall)(\s|$)""",
+    (exit(?![ ][1-9])|return|exec|eval|source|\.|trap|alias|p?kill|killall)(\s|$)""",
     re.VERBOSE,
 )
 """Matches a command that could make a script succeed, whatever the later commands are."""
+_MAY_CLEAR_ERREXIT = re.compile(r"\bset [^;\n]*(\+\w*e|\+\w*o errexit|\$)")
 
 
 def assumed_result(argv: Sequence[str], variables: Variables, seconds: float) -> Result | None:
@@ -74,6 +75,8 @@ def _reduced(script: str) -> str | None:
             is_simple = text in ("&&", "||") or (not is_compound and parse(text) is not None)
             if not is_simple and _AFFECTS_SHELL.search(text):
                 return None
+            if not is_simple and _MAY_CLEAR_ERREXIT.search(text):
+                lines.append("set +e")
             unknown = f"! {UNKNOWN}" if text.startswith("! ") else UNKNOWN
             parts.append(text if is_simple else unknown)
         lines.append(UNKNOWN if end == "&" else " ".join(parts))

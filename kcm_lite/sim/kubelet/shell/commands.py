@@ -2,8 +2,8 @@
 
 A command is trivial if it runs only ``true``, ``false``, ``exit``, ``sleep``, ``echo`` and
 ``test``. In a script, these can be joined by ``;``, ``&&``, ``||``, line breaks and ``if``.
-Version 2 of the scenario format adds ``!``, and the commands and redirections in `printing`.
-A command of more than `MAX_LENGTH` characters is never trivial.
+Version 2 of the scenario format adds ``!``, the commands and redirections in `printing`, and
+most of the `options`. A command of more than `MAX_LENGTH` characters is never trivial.
 """
 
 from __future__ import annotations
@@ -14,7 +14,6 @@ import re
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import lru_cache
-from itertools import dropwhile
 from typing import NamedTuple
 
 from kcm_lite.sim.input.durations import LONGEST_SPAN, UNITS
@@ -26,12 +25,12 @@ from kcm_lite.sim.kubelet.shell.expansion import (
     expanded_length,
     may_abort,
 )
+from kcm_lite.sim.kubelet.shell.options import FLAGS, KNOWN, read_options
 from kcm_lite.sim.kubelet.shell.printing import only_prints
 from kcm_lite.sim.kubelet.shell.script import If, Script, parse
 
 SHELLS = frozenset({"sh", "bash", "ash", "dash"})
 SHELL_OPTIONS = re.compile(r"-[ceuxl]+")
-SET_OPTIONS = re.compile(r"set( -[eux]+| -[eux]*o pipefail)+")
 INTERVAL = re.compile(r"([0-9]++\.?[0-9]*|\.[0-9]+|inf|infinity)([smhd]?)")
 
 NUMBER = re.compile(r"-?(0|[1-9][0-9]{0,17})")
@@ -54,7 +53,7 @@ def interpret(
     """
     if sum(map(len, argv)) + len(argv) > MAX_LENGTH:
         return None
-    if found := script_of(argv):
+    if found := script_of(argv, version):
         known = None if variables is None else (*variables.items(), *_positional_parameters(argv))
         result = _run(*found, known, version)
     else:
@@ -62,20 +61,22 @@ def interpret(
     return Result(math.inf, 0) if result and result.seconds > LONGEST_SPAN else result
 
 
-def script_of(argv: Sequence[str]) -> tuple[str, bool] | None:
+def script_of(argv: Sequence[str], version: int = 2) -> tuple[str, bool] | None:
     """Return the script of ``sh -c`` and whether ``-e`` is set, or None for another command."""
-    options = ""
-    for word in argv[1:] if argv and program_of(argv) in SHELLS else ():
-        if not SHELL_OPTIONS.fullmatch(word):
-            script = f"set -u\n{word}" if "u" in options else word
-            return (script, "e" in options) if "c" in options else None
-        options += word
-    return None
+    if not argv or program_of(argv) not in SHELLS:
+        return None
+    options, rest = read_options(argv[1:], FLAGS if version > 1 else SHELL_OPTIONS)
+    if version > 1 and rest[:1] == ["--"]:
+        del rest[0]
+    if not rest or "c" not in options or options.keys() - KNOWN - {"c", "l"}:
+        return None
+    return f"set -u\n{rest[0]}" if options.get("u") else rest[0], options.get("e", False)
 
 
 def _positional_parameters(argv: Sequence[str]) -> list[tuple[str, str]]:
     """Return the arguments of ``sh -c`` as variables that are set, but stay unexpanded."""
-    _script, *arguments = dropwhile(SHELL_OPTIONS.fullmatch, argv[1:])
+    _, rest = read_options(argv[1:])
+    arguments = rest[2:] if rest[:1] == ["--"] else rest[1:]
     return [(str(i), f"${i}" if value else "") for i, value in enumerate(arguments)]
 
 
@@ -103,6 +104,8 @@ def _simple(argv: Sequence[str], status: int, version: int) -> Result | None:
             return Result(0.0, status)
         case ["exit", code] if re.fullmatch(r"[0-9]{1,9}", code):
             return Result(0.0, int(code) % 256)
+        case ["exit", code] if version > 1 and re.fullmatch(r"-[1-9][0-9]?", code):
+            return Result(0.0, int(code) % 256)  # other shells than bash fail with status 2
         case ["sleep", *intervals] if intervals:
             found = [m for text in intervals if (m := INTERVAL.fullmatch(text))]
             if len(found) == len(intervals):
@@ -197,26 +200,37 @@ class Shell:
 
     def _command(self, words: list[str], *, handled: bool) -> None:
         argv: list[str] = []
+        is_expanded = True
         for word in words:
             if (expanded := expand_word(word, self._variables)) is None:
-                raise NotTrivial
+                expanded, is_expanded = [word], False
             argv += expanded
             if self._checks_variables and may_abort(word, self._environment, nounset=self._nounset):
                 self._needs_variable = True
         if argv[:1] == ["set"]:
-            self._nounset |= any(word.startswith("-") and "u" in word for word in argv)
-        if argv[:1] == ["set"] and len(argv) == 2 and SHELL_OPTIONS.fullmatch(argv[1]):
-            self._errexit, self._status = self._errexit or "e" in argv[1], 0
+            self._set(argv[1:])
             return
-        if self._version > 1 and (SET_OPTIONS.fullmatch(" ".join(argv)) or argv == ["exec"]):
-            self._errexit |= any(word.startswith("-") and "e" in word for word in argv)
+        if self._version > 1 and argv == ["exec"]:
             self._status = 0
             return
-        if not argv:
-            raise NotTrivial
+        argv = argv or [""]  # only empty variables
         known = _simple(argv[1:] if argv[0] == "exec" else argv, self._status, self._version)
-        result = known or self.unknown(argv, handled=handled)
+        result = known if known and is_expanded else self.unknown(argv, handled=handled)
         self._seconds, self._status = self._seconds + result.seconds, result.code
         failed = self._errexit and self._status and not handled
         if failed or argv[0] in ("exit", "exec") or self._seconds == math.inf:
             raise _Exited
+
+    def _set(self, arguments: list[str]) -> None:
+        """Apply the options of ``set``. With any other argument, it is also an unknown command."""
+        if self._version == 1 and not SHELL_OPTIONS.fullmatch(" ".join(arguments)):
+            raise NotTrivial
+        options, rest = read_options(arguments)
+        if options.get("n") or options.get("t"):
+            raise NotTrivial  # the shell may skip the other commands
+        may_clear = bool(rest) and "$" in rest[0]  # an unknown value can be +e
+        self._errexit = options.get("e", self._errexit) and not may_clear
+        self._nounset = options.get("u", self._nounset)
+        self._status = 0
+        if self._version > 1 and (rest or options.keys() - KNOWN):
+            self._seconds += self.unknown([":"], handled=False).seconds

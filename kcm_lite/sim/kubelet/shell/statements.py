@@ -5,8 +5,14 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
+
+def _parenthesized(depth: int) -> str:
+    nested = f"| {_parenthesized(depth - 1)}" if depth > 1 else ""
+    return rf"\( (?: [^()]++ {nested} )*+ \)"
+
+
 # Subshells, functions, ``case`` and here-documents do not match.
-_SUBSTITUTION = r"""\$\(\([^()]*+\)\) | \$\([^()]*+\) | `[^`]*+`"""
+_SUBSTITUTION = rf"\$ {_parenthesized(5)} | `[^`]*+`"
 _TOKEN = re.compile(
     rf"""[ \t]+ | \\\n | \#[^\n]* | (?P<token> && | \|\| | [0-9]?[<>]&[0-9-] | [0-9&]?>>? | <(?!<)
     | [;\n|] | &(?!>) | (?: {_SUBSTITUTION} | [^\s;&|<>()`'"\\] | \\. | '[^']*'
