@@ -31,6 +31,7 @@ from kcm_lite.sim.actions.drain import Drain, drains, is_drained
 from kcm_lite.sim.actions.nodeupgrade import NodeUpgrade
 from kcm_lite.sim.diagnosis.commands import command_problem, endless_command
 from kcm_lite.sim.diagnosis.containers import Restarts, container_problem, restarts_by_workload
+from kcm_lite.sim.diagnosis.unstarted import Unstarted, unstarted_pods
 from kcm_lite.sim.diagnosis.volumes import (
     binding_problem,
     mount_problem,
@@ -41,7 +42,7 @@ from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.kubelet.nodefit import NODE_AFFINITY, NODE_PORTS, OUT_OF
 from kcm_lite.sim.kubelet.probes import fatal_probe
-from kcm_lite.sim.kubelet.startchecks import HOOK_FAILED, START_ERROR
+from kcm_lite.sim.kubelet.startchecks import HOOK_FAILED, START_ERROR, defect_of
 from kcm_lite.sim.limits.replicasets import describe_fixed_hash, unselected_sets
 from kcm_lite.sim.manifests.workloadkinds import REPLICA_CONTROLLERS
 from kcm_lite.sim.report.history import grouped, is_owned_by, noted, owner_uid
@@ -57,6 +58,7 @@ from kcm_lite.sim.scheduler.filters import (
 from kcm_lite.trace import ApiWrite
 
 COMBINED_EVENT_PREFIX = "(combined from similar events): "
+MAX_CAUSES = 3
 
 _UNPIN = "spec.nodeName bypasses the scheduler, so remove it or name a node that fits"
 REJECTION_REMEDIES = {
@@ -105,6 +107,13 @@ class FinalState:
         runtimes = self.cluster.kubelets.lasting_runtimes()
         recovered = {runtime.pod.metadata.uid for runtime in runtimes if runtime.recovered}
         return restarts_by_workload(self.cluster.trace, self.cluster.now, recovered)
+
+    @cached_property
+    def unstarted(self) -> dict[str, list[Unstarted]]:
+        """The pods that ended before they started, by their own UID and by their controller's."""
+        found = list(unstarted_pods(self.cluster))
+        by_owner = grouped(found, lambda each: owner_uid(each.pod))
+        return by_owner | {each.pod.metadata.uid: [each] for each in found}
 
     @cached_property
     def refused(self) -> dict[str, str]:
@@ -255,6 +264,24 @@ def start_failures(final: FinalState, job: Job) -> list[str]:
     """Describe the pods of a Job that have failed because of a mistake in their spec."""
     pods = filter(is_pod_terminal, final.pods.get(job.metadata.uid, []))
     return describe_pods(final, (pod for pod in pods if _start_problem(final.cluster, pod)))
+
+
+def never_started(final: FinalState, owners: Iterable[Object]) -> list[str]:
+    """Say why pods were deleted or failed before they started, for the last few causes."""
+    found = (each for owner in owners for each in final.unstarted.get(owner.metadata.uid, []))
+    return [
+        f"{counted(len(group))} never started: {why} ({_names(each.pod for each in group)})"
+        for why, group in grouped(found, lambda each: each.why).items()
+    ][-MAX_CAUSES:]
+
+
+def lost_causes(final: FinalState, job: Job) -> list[str]:
+    """Say what kept the pods of a failed Job from being created or from starting."""
+    spec = job.spec.template.spec
+    checked = spec.containers if final.cluster.kubelets.profile.version > 1 else ()
+    defects = filter(None, (defect_of(container, spec) for container in checked))
+    hooks = [defect.cause for defect in defects if defect.kind == HOOK_FAILED]  # its pod is Running
+    return [*never_started(final, [job]), *hooks, *_create_error(final, job)]
 
 
 def _lost_node(final: FinalState, pod: Pod) -> str:

@@ -36,6 +36,8 @@ from kcm_lite.sim.diagnosis.blockers import (
     FinalState,
     blockers_of,
     describe_pods,
+    lost_causes,
+    never_started,
     start_failures,
     suspension_of,
     unavailable_pods,
@@ -410,10 +412,12 @@ def _job_outcome(final: FinalState, course: JobCourse, end: float) -> WorkloadOu
         causes = start_failures(final, job)
         if state == "Failed" and not causes:  # the controller may have deleted the pods
             pod = pod_from_template(job.spec.template, job.metadata.namespace)
-            causes = [_template_mistake(final.cluster, pod, job.metadata.name)]
+            mistake = _template_mistake(final.cluster, pod, job.metadata.name)
+            causes = [*lost_causes(final, job), mistake]
         line = "; ".join(filter(None, (line, *causes)))
     elif course.gone is not None:
         state, line = "deleted", f"{subject} was deleted before it finished"
+        line = "; ".join([line, *never_started(final, [job])])
     elif job.spec.suspend:
         state, line = "Suspended", f"{subject} {suspension_of(final, job)}"
     else:
@@ -423,6 +427,8 @@ def _job_outcome(final: FinalState, course: JobCourse, end: float) -> WorkloadOu
         line += f": {why[0]}" if why else ""
         if not why and job.spec.parallelism == 0:
             line += ": spec.parallelism is 0, so it creates no pods"
+        if not status.active:
+            line = "; ".join([line, *never_started(final, [job])])
     counts = f"{status.succeeded} succeeded, {status.failed} failed"
     other = course.pods - status.succeeded - status.failed - status.active
     counts += f", {status.active} active" if status.active else ""
@@ -495,13 +501,15 @@ def _missed_runs(
     if runs.skipped:
         why = f": {'; '.join(runs.reasons)}" if runs.reasons else ""
         facts.append(f"{runs.skipped} of {runs.due} scheduled runs skipped{why}")
-    if count := runs.never_started:
-        facts.append(f"{counted(count)} never started")
     active = runs.overdue & {ref.uid for ref in cron_job.status.active}
     blockers: list[str] = []
     for uid, job in runs.jobs.items():
         if uid in active and all(pod.status.phase == "Pending" for pod in final.pods.get(uid, [])):
             blockers = blockers_of(final, job) or blockers  # the newest Job stands for the others
+    if not blockers and (causes := never_started(final, runs.jobs.values())):
+        facts += causes
+    elif count := runs.never_started:
+        facts.append(f"{counted(count)} never started")
     return [*facts, *(f"held up by: {text}" for text in blockers)], blockers
 
 

@@ -14,6 +14,8 @@ from kcm_lite.sim.diagnosis.blockers import (
     FinalState,
     blockers_of,
     describe_pods,
+    lost_causes,
+    never_started,
     suspension_of,
     terminating_namespaces,
     unschedulable_pods,
@@ -38,7 +40,7 @@ def causes(cluster: Engine, target: Target, obj: Any, *, settled: bool) -> list[
     outcome = _outcome_of(cluster, target, settled=settled)
     lines = [line.rstrip(": ") for line in outcome.lines()] if outcome else []
     if cluster.stored(target) is None:
-        return lines or ["it has been deleted"]
+        return lines or ["it has been deleted", *never_started(FinalState(cluster), [obj])]
     lines = lines or list(_without_outcome(cluster, obj))
     if outcome and outcome.state == "finished" and verdict_of(obj) != "complete":
         # The outcome is that of the last rollout, and the pods have been lost since.
@@ -114,6 +116,8 @@ def _without_outcome(cluster: Engine, obj: Any) -> Iterator[str]:
         yield from describe_pods(final, [obj])
     elif isinstance(obj, Pod) and not has_finished(obj) and not obj.metadata.owner_references:
         yield "a standalone pod runs forever, unless its command is simple or the profile sets exit"
+    elif isinstance(obj, Job):
+        yield from blockers_of(final, obj) or never_started(final, [obj])
     elif isinstance(obj, WORKLOADS):
         yield from blockers_of(final, obj)
     elif isinstance(obj, Namespace) and obj.metadata.deletion_timestamp is not None:
@@ -154,7 +158,8 @@ def describe_failure(cluster: Engine, job: Job) -> str:
             for state in ("lastState", "state"):
                 if code := value_at(status, f"{state}.terminated.exitCode"):
                     last_exit = f"; container {status.name} exited with status {code}"
-    return ": ".join(filter(None, (failed.reason, failed.message))) + last_exit
+    verdict = ": ".join(filter(None, (failed.reason, failed.message))) + last_exit
+    return "; ".join([verdict, *lost_causes(FinalState(cluster), job)])
 
 
 def _rejection(final: FinalState, obj: Any) -> Iterator[str]:
