@@ -58,8 +58,9 @@ def assert_converges(cluster: Cluster, within: float) -> float:
     """Run until every workload has reached its desired state and no pod is terminating.
 
     A workload has reached it when `Cluster.wait` would return. A Job must also have been deleted if
-    it sets ``ttlSecondsAfterFinished``. If a Job is meant to fail, wait for that and delete it.
-    An unready pod that belongs to no built-in workload passes with a note.
+    it sets ``ttlSecondsAfterFinished``. If a Job is meant to fail, wait for that and delete it
+    before it expires. A pod that belongs to no built-in workload passes with a note if it is
+    Pending or unready, unless a mistake in its spec keeps it from ever starting.
 
     Args:
         within: The time limit, in simulated seconds from now.
@@ -68,9 +69,9 @@ def assert_converges(cluster: Cluster, within: float) -> float:
         The time taken to converge. Convergence is checked once per simulated second.
 
     Raises:
-        AssertionError: The time limit was exceeded, a Job has failed, or a pod outside a Job is in
-            a crash loop or is going to exit with a nonzero status. Of a CronJob's Jobs, only the
-            last counts. The message lists the workloads and the causes.
+        AssertionError: The time limit was exceeded, a Job has failed, or a pod outside a Job can
+            never start, is in a crash loop or is going to exit with a nonzero status. Of a
+            CronJob's Jobs, only the last counts. The message lists the workloads and the causes.
     """
     __tracebackhide__ = True
     start = cluster.now

@@ -20,7 +20,7 @@ from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.scenario.run import is_leaving
 from kcm_lite.sim.waiting.causes import describe_failure
 from kcm_lite.sim.waiting.caveats import caveats
-from kcm_lite.sim.waiting.failures import failed_jobs, why_crashing
+from kcm_lite.sim.waiting.failures import failed_jobs, why_crashing, why_never_starting
 from kcm_lite.sim.waiting.goals import has_rolled_out
 from kcm_lite.sim.waiting.messages import error_lines
 
@@ -91,10 +91,23 @@ def convergence_failures(cluster: Cluster) -> Iterator[str]:
     """Say what has failed, or is going to, in a cluster that has converged."""
     for job in failed_jobs(cluster):
         yield f"{_label(cluster, job)} has failed: {describe_failure(cluster, job)}"
+        if cluster.stored((resource_of(job), job.metadata.namespace, job.metadata.name)) is None:
+            yield f"  it has since expired; if it is meant to fail, {_expiry_remedy(cluster, job)}"
     final = FinalState(cluster)
     for obj, pods in _pods_outside_jobs(final):
-        if why := why_crashing(final, pods):
+        if isinstance(obj, Pod) and (why := why_never_starting(cluster, obj)):
+            yield f"{_label(cluster, obj)} can never start: {why}"
+        elif why := why_crashing(final, pods):
             yield f"{_label(cluster, obj)} {why}"
+
+
+def _expiry_remedy(cluster: Cluster, job: Job) -> str:
+    """Say how to pass, although it is too late to delete the Job."""
+    instead = "or call wait for each of the other workloads instead of assert_converges"
+    if (owner := controller_of(job)) and owner.kind == "CronJob":
+        return f"delete CronJob/{owner.name} first, {instead}"
+    wait, delete = _call(cluster, "wait", job, '"Failed"'), _call(cluster, "delete", job)
+    return f"call {wait} and then {delete} before it expires, {instead}"
 
 
 def convergence_notes(cluster: Cluster) -> Iterator[str]:
@@ -104,14 +117,14 @@ def convergence_notes(cluster: Cluster) -> Iterator[str]:
     for workload in workloads:
         for text in caveats(cluster, workload, final.pods_of(workload)):
             if "crash loop" in text:
-                call = _wait_call(cluster, workload)
+                call = _call(cluster, "wait", workload)
                 text += f"; to be strict, call {call} with warnings as errors"
             yield f"{_label(cluster, workload)} {text}"
     if pods := _unhealthy_pods_without_workload(final):
         states = "; ".join(describe_pods(final, pods))
         yield (
             f"only built-in workloads are awaited, so this passes with {states}; "
-            f"to be strict, call {_wait_call(cluster, pods[0])}"
+            f"to be strict, call {_call(cluster, 'wait', pods[0])}"
         )
     if not workloads and not _has_had_workloads(cluster):
         yield "the cluster has had no pods, so nothing was checked; apply a workload first"
@@ -161,9 +174,9 @@ def _label(cluster: Cluster, obj: Any) -> str:
     return label if namespace in ("", cluster.namespace) else f"{label} in {namespace}"
 
 
-def _wait_call(cluster: Cluster, obj: Any) -> str:
-    """Return the call that waits for an object."""
-    ref = f"{obj.KIND.lower()}/{obj.metadata.name}"
-    if obj.metadata.namespace == cluster.namespace:
-        return f'wait("{ref}")'
-    return f'wait("{ref}", namespace="{obj.metadata.namespace}")'
+def _call(cluster: Cluster, method: str, obj: Any, *more: str) -> str:
+    """Return the call of one of the cluster's methods for an object."""
+    arguments = [f'"{obj.KIND.lower()}/{obj.metadata.name}"', *more]
+    if obj.metadata.namespace != cluster.namespace:
+        arguments.append(f'namespace="{obj.metadata.namespace}"')
+    return f"{method}({', '.join(arguments)})"

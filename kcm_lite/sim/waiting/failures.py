@@ -3,16 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Container, Pod
-from kcm_lite.api.meta import controller_of
+from kcm_lite.api.meta import controller_of, object_key
+from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.sim.diagnosis.blockers import FinalState
 from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.engine.lookup import last_job
 from kcm_lite.sim.kubelet.containers import exit_of, init_exit_of, is_sidecar
 from kcm_lite.sim.kubelet.podstatus import PodState
+from kcm_lite.sim.kubelet.probes import PROBES
 from kcm_lite.sim.kubelet.runtime import BACKOFF_RESET
+from kcm_lite.sim.kubelet.startchecks import POD, defect_of, rejection, setup_error, start_error
 from kcm_lite.sim.nodes.profile import Exit
 from kcm_lite.sim.report.history import accepted_writes, is_owned_by
 from kcm_lite.sim.report.verdicts import verdict_of
@@ -53,6 +57,35 @@ def why_crashing(final: FinalState, pods: list[Pod]) -> str:
             return f"is in a crash loop: {restarts}"
         if why := _planned_failure(state, exits):
             return f"{'has failed' if state.done else 'is going to fail'}: {why}"
+    return ""
+
+
+def why_never_starting(cluster: Engine, pod: Pod) -> str:
+    """Describe a mistake in a pod's spec, even if the kubelet has not met it yet.
+
+    A pod that waits for a node, a volume or a Secret has none, because those can still come.
+    """
+    kubelets, spec = cluster.kubelets, pod.spec
+    state = kubelets.pods.get(pod.metadata.uid)
+    if state is None or state.deleting or pod.status.phase == "Succeeded":
+        return ""
+    if state.done and controller_of(pod) is not None:  # its owner can replace it
+        return ""
+    if state._exported_ready is not None and is_ready(pod):  # a real kubelet has started it
+        return ""
+    rejected = state.rejection
+    if kubelets.profile.version == 1:
+        return ": ".join(rejected or ())
+    if pod.status.phase == "Pending" and (node := cluster.machines.by_name.get(spec.node_name)):
+        rejected = rejected or rejection(pod, node.labels, kubelets.allowed_sysctls)
+    if error := rejected or setup_error(pod, cluster.storage.claims):
+        return ": ".join(error)
+    has_key = partial(kubelets.config.has_keys, pod.metadata.namespace)
+    for container in (*spec.init_containers, *spec.containers):
+        defect = start_error(container, spec, state.behaviour, has_key)
+        defect = defect or defect_of(container, spec)
+        if defect and defect.kind not in PROBES:
+            return defect.cause or f"{defect.kind}: {defect.message.replace(POD, object_key(pod))}"
     return ""
 
 

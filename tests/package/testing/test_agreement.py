@@ -78,6 +78,7 @@ HEALTH = {
     "an expired failed Job": (job("false", ttlSecondsAfterFinished=1), [], "fail fail fail fail"),
     # assert_converges does not wait for a standalone pod.
     "a Pod fits on no node": (pod_with(**NOWHERE), [], "note fail fail fail"),
+    "a Pod can never start": (pod_with({"image": "App:"}), [], "fail fail fail fail"),
     # wait only warns about what follows the moment at which the pods are ready.
     "a crash loop": (
         workload("Deployment", "web", replicas=1, command="sleep 8; exit 1"),

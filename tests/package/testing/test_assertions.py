@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -321,6 +322,90 @@ def test_the_failure_of_a_cron_job_can_be_dealt_with(cure):
             name = cluster.read_all("jobs")[0]["metadata"]["name"]
             cluster.delete(f"job/{name}" if cure == "its Job" else "cronjob/report")
         assert_converges(cluster, within=30)
+
+
+@pytest.mark.parametrize("namespace", ["default", "shop"])
+@pytest.mark.parametrize("ttl", [0, 30])
+def test_the_remedy_for_an_expired_job_works(ttl, namespace):
+    def with_failing_job():
+        cluster = new_cluster(web())
+        expiring = job("false", backoffLimit=0, ttlSecondsAfterFinished=ttl)
+        cluster.apply(expiring, namespace=namespace)
+        return cluster
+
+    with with_failing_job() as cluster, pytest.raises(AssertionError, match="expired") as caught:
+        assert_converges(cluster, within=60)
+    calls = re.search(r"call (wait.*) and then (delete.*) before it expires", str(caught.value))
+    with with_failing_job() as cluster:
+        for call in calls.groups():
+            eval(f"cluster.{call}")
+        assert_converges(cluster, within=60)
+
+
+def test_the_remedy_for_the_expired_job_of_a_cron_job_works():
+    with cluster_after(scheduled(FAILING, failedJobsHistoryLimit=0), 70) as cluster:
+        with pytest.raises(AssertionError, match=r"expired; .* delete CronJob/report first"):
+            assert_converges(cluster, within=30)
+        cluster.delete("CronJob/report")
+        assert_converges(cluster, within=30)
+
+
+def test_a_failed_job_that_exists_has_not_expired():
+    with new_cluster(FAILING) as cluster, pytest.raises(AssertionError) as caught:
+        assert_converges(cluster, within=60)
+    assert "expired" not in str(caught.value)
+
+
+@pytest.mark.parametrize("seconds", [0, 30])
+@pytest.mark.parametrize(
+    ("pod", "cause"),
+    [
+        (pod_with({"image": "App:"}), "InvalidImageName"),
+        (pod_with(initContainers=[SETUP | {"image": "setup:"}]), "InvalidImageName"),
+        (pod_with(securityContext={"runAsNonRoot": True, "runAsUser": 0}), "non-root policy"),
+        (pod_with({"command": ["sleep 5"]}, restartPolicy="Never"), "separate list item"),
+        (pod_with(os={"name": "windows"}), "PodOSNotSupported"),
+        (pod_with(setHostnameAsFQDN=True, subdomain="a" * 60), "is too long"),
+    ],
+)
+def test_a_pod_that_can_never_start_is_a_failure(pod, cause, seconds):
+    with cluster_after(pod, seconds) as cluster:
+        with pytest.raises(AssertionError, match=f"Pod/p can never start: .*{cause}"):
+            assert_converges(cluster, within=60)
+        cluster.delete("pod/p")
+        assert_converges(cluster, within=60)
+
+
+def test_a_corrected_image_converges():
+    with cluster_after(pod_with({"image": "App:"}), 30) as cluster:
+        cluster.apply(pod_with({"image": "app:2"}))
+        assert_converges(cluster, within=60)
+
+
+EMPTY_SECRET = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "db"}}
+PASSWORD = {"name": "PASSWORD", "valueFrom": {"secretKeyRef": {"name": "db", "key": "password"}}}
+
+
+@pytest.mark.parametrize(
+    ("manifests", "profile"),
+    [
+        (pod_with(schedulingGates=[{"name": "example.com/hold"}]), None),
+        (pod_with(nodeSelector={"disk": "none"}), None),
+        ([EMPTY_SECRET, pod_with({"env": [PASSWORD]})], None),
+        (pod_with(initContainers=[SETUP | {"command": ["sleep", "infinity"]}]), None),
+        (pod_with(), {"neverPull": True}),
+    ],
+)
+def test_a_pod_that_is_pending_on_purpose_converges(manifests, profile, caplog):
+    with cluster_after(manifests, 30, profile=profile) as cluster:
+        assert_converges(cluster, within=60)
+        assert cluster.object("pod/p").status.phase == "Pending"
+    assert "to be strict" in caplog.text
+
+
+def test_version_1_starts_a_pod_with_an_invalid_image():
+    with new_cluster(pod_with({"image": "App:"}), profile={"version": 1}) as cluster:
+        assert_converges(cluster, within=60)
 
 
 def test_a_failed_job_with_a_ttl_is_deleted_with_its_namespace():
