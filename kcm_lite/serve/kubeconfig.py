@@ -16,7 +16,13 @@ from typing import Annotated, Any, Literal
 import msgspec
 
 from kcm_lite.api.codec.yaml import ManifestError, dump, load_documents, read_text
-from kcm_lite.util.files import check_overwrite, check_writable, is_stream, write_file
+from kcm_lite.util.files import (
+    check_overwrite,
+    check_writable,
+    is_stream,
+    naming_errors,
+    write_file,
+)
 
 NAME = "kcm-lite"
 
@@ -48,7 +54,8 @@ def write_private(path: Path, text: str) -> None:
     if path.exists() and not is_stream(path):
         # In place, because the file may be mounted into a container.
         path.chmod(0o600)
-        path.write_text(text, encoding="utf-8")
+        with naming_errors(path):
+            path.write_text(text, encoding="utf-8")
     else:
         # Scripts wait for the file to exist, and then read it immediately.
         write_file(str(path), text, mode=0o600)
@@ -118,7 +125,7 @@ def check_path(path: Path) -> None:
     Raises:
         OSError: The path is not writable, or writing to it would overwrite the user's data.
     """
-    check_writable(str(path))
+    check_writable(str(path), in_place=True)
     what = "a kubeconfig that holds only what kcm-lite serve wrote"
     check_overwrite(path, "--kubeconfig", what, _is_ours)
 

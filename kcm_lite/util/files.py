@@ -12,6 +12,8 @@ from pathlib import Path
 from typing import BinaryIO
 
 _STDOUT, _STDERR = 1, 2
+DISK_FULL = {errno.ENOSPC, errno.EDQUOT, errno.EFBIG}
+"""The error numbers of a write for which there is no space, or no quota."""
 
 
 def _standard_descriptor(path: Path) -> int | None:
@@ -80,21 +82,48 @@ def check_overwrite(path: Path, flag: str, what: str, is_ours: Callable[[Path], 
     raise FileExistsError(errno.EEXIST, message, str(path))
 
 
-def check_writable(path: str) -> None:
-    """Check that an output file is writable before starting the simulation.
+def check_writable(path: str, *, in_place: bool = False) -> None:
+    """Check that an output file is writable before starting the work.
+
+    Args:
+        path: The output path.
+        in_place: Whether an existing file is rewritten. `write_file` replaces it instead, which
+            needs permission to change its folder.
 
     Raises:
         OSError: The file is not writable.
     """
     code, target = 0, Path(path)
-    if not path or not target.parent.is_dir():
+    folder = Path(os.path.realpath(path)).parent
+    if not path or not (target.parent.is_dir() and folder.is_dir()):
         code = errno.ENOENT
     elif target.is_dir():
         code = errno.EISDIR
-    elif not os.access(target if target.exists() else target.parent, os.W_OK):
+    elif not os.access(target if target.exists() else folder, os.W_OK):
         code = errno.EACCES
     if code:
         raise OSError(code, os.strerror(code), path or '""')
+    if not (in_place or is_stream(target) or os.access(folder, os.W_OK)):
+        reason = f"Permission denied, because the folder {folder} is not writable"
+        raise PermissionError(errno.EACCES, reason, path)
+
+
+def copy_owner(source: Path, target: Path) -> None:
+    """Give a file the owner and the group of another, as far as this process is allowed to."""
+    old, new = source.stat(), target.stat()
+    if (old.st_uid, old.st_gid) != (new.st_uid, new.st_gid):
+        with suppress(OSError):
+            os.chown(target, -1, old.st_gid)  # first, because only root can change the owner
+            os.chown(target, old.st_uid, -1)
+
+
+@contextmanager
+def naming_errors(path: str | Path) -> Iterator[None]:
+    """Put a path in each `OSError` of a block. The error of a failed write has none."""
+    try:
+        yield
+    except OSError as error:
+        raise OSError(error.errno, error.strerror, str(path)) from None
 
 
 @contextmanager
@@ -104,7 +133,7 @@ def replacing(path: str | Path, mode: int = 0o666) -> Iterator[Path]:
     Raises:
         OSError: The file cannot be written. The error names the path, and not the new file.
     """
-    try:
+    with naming_errors(path):
         target = Path(path).resolve()
         # In a new directory, the partial file cannot collide with one of the user's.
         with tempfile.TemporaryDirectory(prefix=".kcm-lite-", dir=target.parent) as directory:
@@ -113,9 +142,8 @@ def replacing(path: str | Path, mode: int = 0o666) -> Iterator[Path]:
             yield part
             if target.exists():
                 shutil.copymode(target, part)
+                copy_owner(target, part)
             part.replace(target)
-    except OSError as error:
-        raise OSError(error.errno, error.strerror, str(path)) from None
 
 
 def write_file(path: str | Path, content: str | bytes, mode: int = 0o666) -> None:
@@ -131,11 +159,9 @@ def write_file(path: str | Path, content: str | bytes, mode: int = 0o666) -> Non
         with replacing(path, mode) as part:
             part.write_bytes(content)
         return
-    try:
-        with open_stream(Path(path)) as stream:
-            stream.write(content)
-    except OSError as error:
-        raise OSError(error.errno, error.strerror, str(path)) from None
+    # The reader of a pipe may need only the start, as head does.
+    with naming_errors(path), suppress(BrokenPipeError), open_stream(Path(path)) as stream:
+        stream.write(content)
 
 
 def os_error(error: OSError) -> str:

@@ -43,9 +43,6 @@ _FROM_IMPORT = re.compile(
 _COMMENT = re.compile(r"#[^\r\n]*")
 _IMPORTED_NAME = re.compile(r"(\w+)(?:[\s\\]+as[\s\\]+(\w+))?")
 _FULL_PATH = re.compile(r"(?<![\w.])kcm_lite\.([\w.]+)")
-_PRIVATE_MODULE = re.compile(
-    r"^[ \t]*(?:from|import)[ \t]+(kcm_lite(?:\.\w+)*\._[a-z][\w.]*)", re.MULTILINE
-)
 _PATHS_IN_STRING = re.compile(r"""(?<=(["']))[\w. ]+(?=\1)""")
 
 
@@ -72,19 +69,6 @@ def with_new_paths(source: str) -> str:
 def migrated(notebook: Json) -> Json:
     """Return a copy of a notebook in which only the text of outdated code cells differs."""
     return notebook | {"cells": [_migrated_cell(cell) for cell in notebook["cells"]]}
-
-
-def missing_paths(notebook: Json) -> list[tuple[int, str]]:
-    """Return the cell's number and the module of each import that a migration cannot repair.
-
-    Such a module has a part that starts with an underscore, which no file of the package has.
-    """
-    return [
-        (number, match[1])
-        for number, cell in enumerate(notebook["cells"], 1)
-        if cell["cell_type"] == "code"
-        for match in _PRIVATE_MODULE.finditer("".join(cell["source"]))
-    ]
 
 
 def _migrated_cell(cell: Json) -> Json:

@@ -2,9 +2,14 @@
 
 import errno
 import json
+import os
+import sys
 from pathlib import Path
 
+import pytest
+
 from kcm_lite.cli import main
+from tests.support.commands import run_unprivileged
 
 OLD = "from kcm_lite.client._log import log_sync  # 你好"
 NEW = "from kcm_lite.client.log import log_sync  # 你好"
@@ -102,3 +107,82 @@ def test_an_import_without_a_replacement_is_named(tmp_path, capsys):
 def test_the_copy_of_an_original_is_not_migrated(tmp_path):
     assert main(["migrate-notebooks", str(write(tmp_path / "a.ipynb.bak2"))]) == 2
     assert files_in(tmp_path) == {"a.ipynb.bak2": content(OLD)}
+
+
+@pytest.mark.parametrize(
+    ("code", "name"),
+    [
+        ("from kcm_lite.api import core, _custom", "api._custom"),
+        ("import os, kcm_lite.viz.counters as c", "viz.counters"),
+        ("from kcm_lite.viz.counters import a, b", "viz.counters"),
+        ("from kcm_lite import (\n    Cluster,\n    absent,\n)", "absent"),
+        ("from kcm_lite.clock import absent", "clock.absent"),
+        ("%matplotlib inline\n!ls\ndef f():\n    from kcm_lite.absent import *", "absent"),
+        ("%%timeit\nimport kcm_lite.absent", "absent"),
+        ("from kcm_lite.absent import (\n    a,\n)\nunfinished(", "absent"),
+        ("if wanted:\n    import kcm_lite.absent", "absent"),
+        ("try:\n    import kcm_lite.absent\nexcept ValueError:\n    pass", "absent"),
+    ],
+)
+def test_each_import_is_looked_up(code, name, tmp_path, capsys):
+    assert main(["migrate-notebooks", str(write(tmp_path / "a.ipynb", code))]) == 2
+    output, errors = capsys.readouterr()
+    (error,) = errors.splitlines()
+    assert f"a.ipynb, cell 2: kcm_lite.{name} does not exist" in error
+    assert output == ""
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "from kcm_lite import Cluster, __version__, api\nfrom kcm_lite.api import *",
+        "from kcm_lite.api import Pod, core\nfrom kcm_lite.workbook.moves import _TABLE",
+        "import kcm_lite_plugin.absent\nfrom .kcm_lite import absent",
+        'text = """\nimport kcm_lite._absent\n"""  # import kcm_lite.absent',
+        "try:\n    import kcm_lite._a\nexcept (OSError, ImportError):\n    import kcm_lite._b",
+        "try:\n    import kcm_lite._absent\nexcept:\n    pass",
+        "with suppress(ModuleNotFoundError):\n    import kcm_lite._absent",
+        "if TYPE_CHECKING:\n    import kcm_lite._absent",
+        "if kcm_lite.__version__ < '0.16':\n    import kcm_lite._absent",
+    ],
+)
+def test_an_import_that_works_or_is_guarded_is_up_to_date(code, tmp_path, capsys):
+    assert main(["migrate-notebooks", str(write(tmp_path / "a.ipynb", code))]) == 0
+    assert capsys.readouterr() == ("Notebooks migrated: 0. Already up to date: 1.\n", "")
+
+
+def test_a_module_that_needs_a_missing_extra_exists(tmp_path, monkeypatch):
+    monkeypatch.delitem(sys.modules, "kcm_lite.serve.http.handler", raising=False)
+    monkeypatch.setitem(sys.modules, "aiohttp", None)
+    path = write(tmp_path / "a.ipynb", "from kcm_lite.serve.http.handler import HOST")
+    assert main(["migrate-notebooks", str(path)]) == 0
+
+
+def test_a_module_that_a_notebook_exports_exists(tmp_path):
+    uses = "from kcm_lite.reconcile import _mine\nfrom kcm_lite.reconcile._mine import MINE"
+    write(tmp_path / "a.ipynb", uses)
+    assert main(["migrate-notebooks", str(tmp_path)]) == 2
+    write(tmp_path / "b.ipynb", "#| export reconcile._mine\nMINE = 1")
+    assert main(["migrate-notebooks", str(tmp_path)]) == 0
+
+
+def test_an_unreadable_subfolder_is_named_unless_it_is_hidden(tmp_path):
+    path = write(tmp_path / "a.ipynb")
+    for name in "locked", ".hidden":
+        (tmp_path / name).mkdir(mode=0)
+    done = run_unprivileged("migrate-notebooks", ".", cwd=tmp_path)
+    assert (done.returncode, done.stderr) == (2, "kcm-lite: open ./locked: permission denied\n")
+    assert path.read_text("utf-8") == content(NEW)
+
+
+def test_the_notebook_and_its_copy_keep_the_owner_and_the_permissions(tmp_path):
+    path = write(tmp_path / "a.ipynb")
+    # Only root can give a file away. Other users can choose among their groups.
+    owner = (1234, 5678) if os.geteuid() == 0 else (os.geteuid(), max(os.getgroups(), default=-1))
+    os.chown(path, *owner)
+    path.chmod(0o640)
+    before = path.stat()
+    assert main(["migrate-notebooks", str(path)]) == 0
+    for after in path.stat(), (tmp_path / "a.ipynb.bak").stat():
+        assert (after.st_uid, after.st_gid) == (before.st_uid, before.st_gid)
+        assert after.st_mode == before.st_mode

@@ -1,0 +1,21 @@
+"""Run the ``kcm-lite`` command in its own process."""
+
+import os
+import subprocess
+import sys
+
+COMMAND = [sys.executable, "-m", "kcm_lite"]
+
+
+def run_command(*words, prefix=(), **options):
+    options = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE} | options
+    return subprocess.run([*prefix, *COMMAND, *map(str, words)], text=True, **options)
+
+
+def run_unprivileged(*words, **options):
+    """Run a command to which file permissions apply, even if the tests run as root.
+
+    Root gives up its capabilities instead of its user ID, because Python may be in root's home.
+    """
+    without_capabilities = ["setpriv", "--inh-caps=-all", "--bounding-set=-all"]
+    return run_command(*words, prefix=without_capabilities if os.geteuid() == 0 else (), **options)
