@@ -1,11 +1,13 @@
 """The ``kcm-lite`` command.
 
 It exits with status 0 on success, 1 if an assertion or a check of ``--fail-on`` fails, 2 if the
-input is invalid, and 3 if the check ``stuck`` cannot tell how a dump's workloads will end.
+input is invalid or a file cannot be read or written, and 3 if the check ``stuck`` cannot tell how a
+dump's workloads will end.
 """
 
 from __future__ import annotations
 
+import errno
 import logging
 import sys
 import warnings
@@ -14,7 +16,8 @@ from io import TextIOWrapper
 
 from kcm_lite.cli.arguments import parser as parser
 from kcm_lite.cli.arguments import run_command
-from kcm_lite.cli.terminal import EscapingFormatter, discard_output, print_error
+from kcm_lite.cli.streams import guarded_streams
+from kcm_lite.cli.terminal import EscapingFormatter, print_file_error
 from kcm_lite.util.escaping import escape
 
 
@@ -29,18 +32,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     python_format = warnings.formatwarning
     warnings.formatwarning = lambda message, *_, **__: f"kcm-lite: {escape(str(message))}\n"
     try:
-        code = _run(words)
-        if sys.stdout is not None:  # it is None if the caller closed it
-            sys.stdout.flush()
-        return code
-    except BrokenPipeError:  # the reader closed the pipe, as head does
-        discard_output(sys.stdout)
-        return 0
-    except OSError as error:
-        if error.filename is not None:
-            raise
-        discard_output(sys.stdout)
-        return print_error(f"standard output: {error.strerror}")
+        with guarded_streams():
+            return _run(words)
     except KeyboardInterrupt:
         # The run's tasks are abandoned midway, and Python would report each as it collects them.
         logging.disable()
@@ -52,6 +45,22 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _run(words: list[str]) -> int:
+    """Run a command, and report any file error that it does not handle itself."""
+    try:
+        try:
+            return _dispatch(words)
+        finally:
+            sys.stdout.flush()  # also after --help, which raises SystemExit
+    except OSError as error:
+        return print_file_error(error)
+    except RuntimeError as error:
+        cause = error.__context__  # before Python 3.13, Path.resolve reports a link loop this way
+        if isinstance(cause, OSError) and cause.errno == errno.ELOOP:
+            return print_file_error(cause)
+        raise
+
+
+def _dispatch(words: list[str]) -> int:
     if words[0] == "controller-manager":  # its flags follow Go's syntax, not argparse's
         return run_command("controllermanager", words[1:])
     args = parser().parse_args(words)

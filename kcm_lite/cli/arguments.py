@@ -12,6 +12,7 @@ import re
 from collections.abc import Callable
 from functools import partial
 from importlib import import_module
+from os.path import expanduser
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -152,7 +153,12 @@ def parser() -> argparse.ArgumentParser:
         "example:web",
     )
     examples.set_defaults(run=partial(run_command, "examples"))
-    _add(examples, "--write DIR", "copy the examples to this directory so that you can edit them")
+    _add(
+        examples,
+        "--write DIR",
+        "copy the examples to this directory so that you can edit them",
+        expanduser,
+    )
     manager = commands.add_parser(
         "check-manager",
         help="test the manager in one reader's notebooks, and explain each failure",
@@ -162,7 +168,7 @@ def parser() -> argparse.ArgumentParser:
     )
     manager.set_defaults(run=partial(run_command, "checkmanager"))
     manager.add_argument(
-        "folder", metavar="FOLDER", type=Path, help="the folder with the saved notebooks"
+        "folder", metavar="FOLDER", type=_path, help="the folder with the saved notebooks"
     )
     export = commands.add_parser(
         "export",
@@ -189,7 +195,7 @@ def parser() -> argparse.ArgumentParser:
     )
     migrate.set_defaults(run=partial(run_command, "migratenotebooks"))
     migrate.add_argument(
-        "paths", metavar="PATH", nargs="+", type=Path, help="a notebook, or a folder to search"
+        "paths", metavar="PATH", nargs="+", type=_path, help="a notebook, or a folder to search"
     )
     return top
 
@@ -199,7 +205,7 @@ def _add_export_options(command: argparse.ArgumentParser) -> None:
         "notebooks",
         metavar="NOTEBOOKS",
         nargs="?",
-        type=Path,
+        type=_path,
         help="a folder of chapters, or my-work.zip (default: the working directory or its book/)",
     )
     _add(
@@ -210,7 +216,9 @@ def _add_export_options(command: argparse.ArgumentParser) -> None:
         default="my-manager",
     )
     _add(command, "--version VERSION", "package version, such as 1.2.0 (default: the time in UTC)")
-    _add(command, "--output DIR", "folder to write to (default: dist, or NAME for a project)", Path)
+    _add(
+        command, "--output DIR", "folder to write to (default: dist, or NAME for a project)", _path
+    )
     command.add_argument(
         "--source",
         action="store_true",
@@ -223,11 +231,16 @@ def _add_notebook_options(command: argparse.ArgumentParser) -> None:
         "paths",
         metavar="PATH",
         nargs="+",
-        type=Path,
+        type=_path,
         help="a student's folder, clone, notebook or ZIP file from Save my work, or a class's "
         "folder or ZIP file with a folder or a ZIP file for each student",
     )
-    _add(command, "--csv FILE", "write the table to this CSV file, or to standard output for -")
+    _add(
+        command,
+        "--csv FILE",
+        "write the table to this CSV file, or to standard output for -",
+        expanduser,
+    )
     _add(
         command,
         "--timeout SECONDS",
@@ -279,6 +292,11 @@ def _add(
 
 
 # ---- option values
+
+
+def _path(text: str) -> Path:
+    """Expand a leading ``~``, which a shell leaves as it is in ``--output=~/dist``."""
+    return Path(expanduser(text))
 
 
 def duration(text: str) -> float:
@@ -409,6 +427,7 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
     sim.add_argument(
         "paths",
         nargs="+",
+        type=expanduser,
         metavar=_PATHS,
         help="YAML or JSON manifests (multi-document files and Lists are supported), or one "
         "scenario; use - for standard input and example:NAME for a built-in example",
@@ -418,6 +437,7 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
         "--apply PATH",
         "once the cluster has settled, apply these files or directories, and report on the "
         "change; use - for standard input; can be repeated",
+        expanduser,
         nargs="+",
         action="extend",
         default=[],
@@ -449,8 +469,9 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
         "--accept FILE",
         "file that lists the findings of --apply that do not fail a check, each with a reason "
         "(default: .kcm-lite-accept.yaml, if it exists)",
+        expanduser,
     )
-    add("--scenario FILE", "scenario file to run against the manifests")
+    add("--scenario FILE", "scenario file to run against the manifests", expanduser)
     add(
         "--until TIME",
         "how long to simulate, e.g. 90s, 5m, 1h30m or 2d; a plain number means seconds "
@@ -484,11 +505,17 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
         "also write the timeline, objects and results to FILE as JSON; with -, write JSON "
         "to standard output and the text report to standard error. An existing file is "
         "overwritten only if it is empty or a kcm-lite report",
+        expanduser,
     )
-    add("--html FILE", "also write an HTML report with plots to FILE; use - for standard output")
+    add(
+        "--html FILE",
+        "also write an HTML report with plots to FILE; use - for standard output",
+        expanduser,
+    )
     add(
         "--markdown FILE",
         "also write a summary for a pull request or a CI job to FILE; use - for standard output",
+        expanduser,
     )
     _add_node_options(sim)
     _add_what_if_options(sim)
@@ -624,6 +651,7 @@ def add_serve_options(command: argparse.ArgumentParser) -> None:
     command.add_argument(
         "paths",
         nargs="*",
+        type=expanduser,
         metavar=_PATHS,
         help="manifests to apply at startup, or one scenario; use example:NAME for a built-in "
         "example (default: an empty cluster)",
@@ -633,6 +661,7 @@ def add_serve_options(command: argparse.ArgumentParser) -> None:
         "--scenario FILE",
         "scenario file with actions and faults to run; faults also affect connected clients, and "
         "the kubelet section controls pod behavior (default: Job pods succeed after 10s)",
+        expanduser,
     )
     add(
         "--port N",
@@ -651,7 +680,7 @@ def add_serve_options(command: argparse.ArgumentParser) -> None:
         "--kubeconfig FILE",
         "where to write the kubeconfig; an existing file is replaced only if kcm-lite serve "
         "wrote it (default: a temporary file)",
-        Path,
+        _path,
     )
     add(
         "--controllers LIST",

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from kcm_lite.cli.terminal import print_error, print_line
 from kcm_lite.sim.manifests.examples import FOLDER, PREFIX, names
+from kcm_lite.util.files import write_file
 
 
 def main(args: argparse.Namespace) -> int:
@@ -48,5 +49,5 @@ def copy_examples(folder: Path) -> list[Path]:
     for path in texts:  # first, so that a file in the place of a directory leaves no partial copy
         path.parent.mkdir(parents=True, exist_ok=True)
     for path, text in texts.items():
-        path.write_bytes(text)
+        write_file(path, text)
     return list(texts)

@@ -32,6 +32,7 @@ from kcm_lite.sim.scenario.parse import VERSION, Scenario
 from kcm_lite.sim.snapshots.restore import location_of
 from kcm_lite.util.escaping import escape
 from kcm_lite.util.extras import install_hint
+from kcm_lite.util.files import DISK_FULL
 from kcm_lite.whatif.inputs.overrides import JOBS_SUCCEED, ONE_OFF_PODS_SUCCEED
 from kcm_lite.whatif.inputs.questions import Options
 from kcm_lite.whatif.inputs.reading import read_input
@@ -132,6 +133,8 @@ def serve(args: argparse.Namespace, say: Callable[[str], None]) -> None:
         settings = replace(settings, _webhook_services=webhook_services_of(args.webhook_service))
         asyncio.run(run(scenario, settings, say))
     except OSError as error:
+        if error.errno in DISK_FULL:  # the port is not at fault
+            raise
         where = f"--port {args.port}" if args.port and error.filename is None else error.filename
         raise BadInput([Problem(str(where or "serve"), error.strerror or str(error))]) from None
 

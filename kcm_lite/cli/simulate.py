@@ -10,7 +10,6 @@ import warnings
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import fields, replace
-from io import TextIOWrapper
 from itertools import combinations
 from pathlib import Path
 from typing import Any, TextIO
@@ -21,7 +20,7 @@ from kcm_lite.api.errors import StatusError
 from kcm_lite.api.kinds.notices import collect
 from kcm_lite.cli.markdown import error_summary, summary
 from kcm_lite.cli.report import detect_style, report
-from kcm_lite.cli.terminal import escape_page, print_error, until_closed
+from kcm_lite.cli.terminal import escape_page, print_error
 from kcm_lite.eventloop import collecting_rarely
 from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.input.durations import stamp
@@ -80,8 +79,7 @@ def _simulate_and_report(args: argparse.Namespace) -> int:
         return _give_up([f"{error.filename}: {error.strerror}"], args.markdown)
     out = sys.stderr if "-" in targets.values() else sys.stdout
     style = detect_style(out, os.environ)
-    with until_closed(out):
-        print("\n".join(report(run, every_line=args.all, look=style)), file=out)
+    print("\n".join(report(run, every_line=args.all, look=style)), file=out)
     if args.explain is not None:
         ref, namespace = args.explain
         explanation = explain(run.cluster.trace, *run.cluster.locate(ref, namespace))
@@ -89,14 +87,8 @@ def _simulate_and_report(args: argparse.Namespace) -> int:
             explanation = explain(run.cluster.trace, *run.cluster.locate(ref, explanation.home))
         lines = explanation._lines() if args.all else in_short(explanation, MAX_LINES)
         wrapped = (part for line in lines for part in style.wrapped(line, 12))
-        with until_closed(out):
-            print("", *wrapped, sep="\n", file=out)
-    try:
-        write_outputs({flag: render(run) for flag, render in renderers.items()}, targets)
-    except OSError as error:
-        if error.filename is None:  # standard output, which main handles
-            raise
-        return print_error(f"{error.filename}: {error.strerror}")
+        print("", *wrapped, sep="\n", file=out)
+    write_outputs({flag: render(run) for flag, render in renderers.items()}, targets)
     code, reasons = _exit_status(run)
     return code if style.terminal else print_error(*truncate(reasons, False), code=code)
 
@@ -220,11 +212,10 @@ def write_outputs(texts: Mapping[str, str], targets: Mapping[str, str]) -> None:
         if targets[flag] != "-":
             _check_output(flag, targets[flag])  # the file may have appeared during a long run
             write_file(targets[flag], text)
-        elif sys.stdout is not None:
-            if isinstance(sys.stdout, TextIOWrapper):
+        else:
+            if hasattr(sys.stdout, "reconfigure"):
                 sys.stdout.reconfigure(encoding="utf-8", errors="backslashreplace")  # as in a file
-            with until_closed(sys.stdout):
-                sys.stdout.write(text)
+            sys.stdout.write(text)
 
 
 def _check_output(flag: str, target: str) -> None:

@@ -5,11 +5,13 @@ from __future__ import annotations
 import logging
 import os
 import sys
+import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import TextIO
 
 from kcm_lite.util.escaping import escape, escape_lines
+from kcm_lite.util.files import DISK_FULL
 
 
 def escape_page(html: str) -> str:
@@ -54,7 +56,16 @@ def print_error(*lines: str, code: int = 2) -> int:
     """Print error messages, and return the exit code."""
     from kcm_lite.api.codec.redaction import redact_patch  # --help must not load the API
 
-    with until_closed(sys.stderr):
-        for line in lines:
-            print(f"kcm-lite: {escape(redact_patch(line))}", file=sys.stderr)
+    for line in lines:
+        print(f"kcm-lite: {escape(redact_patch(line))}", file=sys.stderr)
     return code
+
+
+def print_file_error(error: OSError) -> int:
+    """Print an error with the path that caused it, and return the exit code."""
+    path = error.filename
+    if path is None and error.errno in DISK_FULL:
+        # A failed write has no path. Outputs add theirs, so this is a temporary file.
+        path = tempfile.gettempdir()
+    reason = error.strerror or str(error)
+    return print_error(reason if path is None else f"{path}: {reason}")

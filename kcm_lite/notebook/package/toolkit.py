@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from functools import cache
 from pathlib import Path
 
+from kcm_lite.util.files import write_file
 from kcm_lite.workbook.cells import OPERATOR_CHAPTERS, Cell, CellError
 from kcm_lite.workbook.editions import Edition
 
@@ -27,7 +28,7 @@ def _unpacked(edition: Edition) -> Path:
     atexit.register(shutil.rmtree, root, ignore_errors=True)
     for name, text in edition.files.items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
-        (root / name).write_text(text, encoding="utf-8")
+        write_file(root / name, text)
     return root / FOLDER.name
 
 

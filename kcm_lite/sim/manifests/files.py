@@ -100,8 +100,10 @@ def _read_file(
 
 
 def _read_directory(
-    folder: Path, repeats: list[str] | None
+    folder: Path, repeats: list[str] | None, parents: tuple[Path, ...] = ()
 ) -> tuple[list[Document], list[Skipped]]:
+    if folder.resolve() in parents:
+        return [], [Skipped(str(folder), "a link to a directory that contains it")]
     if what := folder_to_render(folder):
         return [], [Skipped(str(folder), what)]
     documents: list[Document] = []
@@ -111,7 +113,7 @@ def _read_directory(
         if path.is_dir() and path.name.startswith("."):
             more = [Skipped(str(path), "a hidden directory", routine=True)]
         elif path.is_dir():
-            found, more = _read_directory(path, repeats)
+            found, more = _read_directory(path, repeats, (*parents, folder.resolve()))
         elif path.is_file() and is_report(path):
             more = []  # so that a repeated run gives the same output
         elif path.suffix not in SUFFIXES:
