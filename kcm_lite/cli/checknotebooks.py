@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import csv
 import io
+import os
 import re
 import sys
 import textwrap
@@ -42,15 +43,14 @@ def main(args: argparse.Namespace) -> int:
 
 
 def _grade_all(args: argparse.Namespace, temporary: Path) -> int:
-    try:
-        for path in args.paths:
-            path.stat()
-        if args.csv not in (None, "-"):
-            check_writable(args.csv)
-            check_overwrite(Path(args.csv), "--csv", "a table from this command", _is_our_table)
-        found = submissions.find(args.paths, temporary, args.zip_encoding)
-    except OSError as error:
-        return print_error(f"{error.filename}: {error.strerror}")
+    for path in args.paths:
+        path.stat()
+        if path.is_dir() and len(args.paths) == 1:  # among several, an unreadable one gets a row
+            os.listdir(path)
+    if args.csv not in (None, "-"):
+        check_writable(args.csv)
+        check_overwrite(Path(args.csv), "--csv", "a table from this command", _is_our_table)
+    found = submissions.find(args.paths, temporary, args.zip_encoding)
     rows = []
     for number, each in enumerate(found.rows, 1):
         _report(f"[{number}/{len(found.rows)}] Checking {each.name}")

@@ -16,7 +16,7 @@ from kcm_lite.notebook.grading.grouping import has_too_large_notebook
 from kcm_lite.notebook.grading.submissions import has_chapter
 from kcm_lite.notebook.guard.watchdog import without_real_sleep
 from kcm_lite.notebook.package import loading
-from kcm_lite.util.files import write_file
+from kcm_lite.util.files import DISK_FULL, write_file
 from kcm_lite.workbook.transfer import WorkError, read_work
 
 MAX_BYTES = 900 * 2**20
@@ -29,6 +29,12 @@ def limit_memory() -> None:
 
         with suppress(ValueError):  # the teacher has set a lower limit
             resource.setrlimit(resource.RLIMIT_DATA, (MAX_BYTES, MAX_BYTES))
+
+
+def _exit_if_disk_is_full(error: Exception) -> None:
+    """Pass the error's number as the exit status, because no grade can be saved."""
+    if isinstance(error, OSError) and error.errno in DISK_FULL:
+        sys.exit(error.errno)
 
 
 def main(path: Path, result: Path) -> None:
@@ -50,9 +56,14 @@ def main(path: Path, result: Path) -> None:
     except (WorkError, Failure) as error:
         grade.error = str(error)
     except Exception as error:
+        _exit_if_disk_is_full(error)
         grade.error = f"The check of {grade.step} has failed: {loading.describe(error)}"
     save("")
 
 
 if __name__ == "__main__":
-    main(*map(Path, sys.argv[1:]))
+    try:
+        main(*map(Path, sys.argv[1:]))
+    except OSError as error:
+        _exit_if_disk_is_full(error)
+        raise

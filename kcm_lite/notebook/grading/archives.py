@@ -5,9 +5,12 @@ from __future__ import annotations
 import re
 import shutil
 import zipfile
+import zlib
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from kcm_lite.util.files import DISK_FULL
 from kcm_lite.workbook import transfer
 from kcm_lite.workbook.transfer import WorkError
 
@@ -17,6 +20,10 @@ MAX_DEPTH = 3
 MAX_FOLDERS = 50
 """The search is recursive, and the name of an entry can have thousands of parts."""
 OTHER_FORMATS = {".tar", ".gz", ".tgz", ".bz2", ".xz", ".zst", ".7z", ".rar"}
+PLACEHOLDER = re.compile(r"\ufffd[0-9a-f]{8}")
+"""Stands for a part of a name that could not be decoded."""
+_NOT_ASCII = re.compile(r"(?:[\x80-\xff][A-Za-z\\]?)+")  # a second byte can look like ASCII
+_UTF8_FLAG = 0x800
 
 
 @dataclass
@@ -48,9 +55,12 @@ def unpack(path: Path, folder: Path, allowance: Allowance, depth: int, encoding:
     """Unpack an archive, or raise a `WorkError`.
 
     A file that cannot be work is left empty. ``encoding`` is for names that declare none.
+
+    Raises:
+        OSError: The disk is full.
     """
     try:
-        with zipfile.ZipFile(path, metadata_encoding=encoding) as archive:
+        with _open(path, encoding) as archive:
             entries = [entry for entry in archive.infolist() if _is_visible(entry)]
             allowance.take(entries, path.name, depth)
             folder.mkdir()
@@ -58,17 +68,32 @@ def unpack(path: Path, folder: Path, allowance: Allowance, depth: int, encoding:
                 _extract(archive, entry, folder.joinpath(*_parts(entry)))
     except WorkError:
         raise
-    except UnicodeDecodeError:
-        raise WorkError(
-            f"The names in {path.name} are not in {encoding}. Pass the code page of the computer "
-            "that made it, as in --zip-encoding gbk, or cp850 for Western Europe."
-        ) from None
     except OSError as error:
+        if error.errno in DISK_FULL:  # the archive is not at fault
+            raise
         raise WorkError(f"{path.name} cannot be unpacked ({error.strerror or error}).") from None
     except Exception:  # zipfile has many errors for a damaged file
         raise WorkError(
             f"{path.name} is not a complete ZIP file, or has a password. Save or download it again."
         ) from None
+
+
+def _open(path: Path, encoding: str) -> zipfile.ZipFile:
+    """Open an archive. If its names are in another encoding, only their ASCII text is kept.
+
+    A checksum replaces the other text, so that different names remain different.
+    """
+    with suppress(UnicodeDecodeError):
+        return zipfile.ZipFile(path, metadata_encoding=encoding)
+    archive = zipfile.ZipFile(path, metadata_encoding="latin-1")  # one character for each byte
+    for entry in archive.infolist():
+        if not entry.flag_bits & _UTF8_FLAG:
+            entry.filename = _NOT_ASCII.sub(_placeholder, entry.filename)
+    return archive
+
+
+def _placeholder(text: re.Match[str]) -> str:
+    return f"\ufffd{zlib.crc32(text[0].encode()):08x}"
 
 
 def _extract(archive: zipfile.ZipFile, entry: zipfile.ZipInfo, target: Path) -> None:

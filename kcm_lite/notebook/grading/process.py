@@ -10,10 +10,15 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from kcm_lite.notebook.grading.grade import Grade
+from kcm_lite.util.files import DISK_FULL
 
 
 def grade_in_process(path: Path, timeout: float) -> Grade:
-    """Return the grade, or as much of it as the process has saved within ``timeout`` seconds."""
+    """Return the grade, or as much of it as the process has saved within ``timeout`` seconds.
+
+    Raises:
+        OSError: The temporary folder is full.
+    """
     with TemporaryDirectory(prefix="kcm-lite-", ignore_cleanup_errors=True) as folder:
         result = Path(folder, "grade.json")
         try:
@@ -26,6 +31,8 @@ def grade_in_process(path: Path, timeout: float) -> Grade:
                 timeout=timeout,
                 check=False,
             )
+            if process.returncode in DISK_FULL:
+                raise OSError(process.returncode, os.strerror(process.returncode))
             ending = f"The process exited with status {process.returncode}"
         except subprocess.TimeoutExpired:
             ending = f"The --timeout of {timeout:g} s expired"

@@ -28,6 +28,10 @@ RIVALS = (
     "These are copies of a chapter, and it is unclear which counts: {}. Keep one, or give each "
     "student a folder."
 )
+UNDECODED = (
+    "This name is not in {}. Pass the code page of the computer that made the ZIP file, as in "
+    "--zip-encoding gbk, or cp850 for Western Europe."
+)
 
 
 @dataclass(frozen=True)
@@ -72,9 +76,20 @@ def find(paths: Sequence[Path], temporary: Path, zip_encoding: str = "utf-8") ->
                 Path(os.path.realpath(row.shown)), replace(row, name=_name(row.shown, root))
             )
     uses = Counter(row.name for row in rows.values())
-    named = [r if uses[r.name] == 1 else replace(r, name=str(r.shown)) for r in rows.values()]
+    checked = (_check_name(row, zip_encoding) for row in rows.values())
+    named = [r if uses[r.name] == 1 else replace(r, name=str(r.shown)) for r in checked]
     unused = [path for path in dict.fromkeys(left_out) if Path(os.path.realpath(path)) not in rows]
     return Found(named, unused)
+
+
+def _check_name(row: Submission, encoding: str) -> Submission:
+    """Ask for the encoding if a row's name needs it. ``ada/`` at its start names the student."""
+    remedy = UNDECODED.format(encoding)
+    if archives.PLACEHOLDER.search(row.name.partition("/")[0]):
+        return replace(row, problem=remedy)
+    if archives.PLACEHOLDER.search(row.name):
+        return replace(row, note=f"{remedy} {row.note}".strip())
+    return row
 
 
 @dataclass(frozen=True)
@@ -222,6 +237,8 @@ def _is_unreadable_work(file: Path) -> bool:
 
 def _other_row(path: Path, shown: Path) -> Submission:
     """Return the row for a path in which the search has found no chapter."""
+    if path.is_dir() and not os.access(path, os.R_OK | os.X_OK):
+        return Submission(path, shown, f"{shown}: Permission denied", has_work=False)
     for file in [path, *sorted(path.glob("*"))]:
         if file.suffix.lower() in archives.OTHER_FORMATS:
             problem = f"{file.name} is not a ZIP file. Unpack it into the student's folder."

@@ -9,6 +9,7 @@ import pytest
 from kcm_lite.cli import main
 from kcm_lite.notebook.grading import archives, submissions
 from kcm_lite.workbook import transfer
+from kcm_lite.workbook.cells import book_notebook
 from tests.book.saved_work.support import encoded, written, zipped
 from tests.support.caps import capped
 from tests.support.memory import peak_bytes
@@ -182,6 +183,44 @@ def test_the_command_passes_on_a_valid_encoding(tmp_path, capsys):
     with pytest.raises(SystemExit):
         main(["check-notebooks", str(path), "--zip-encoding", "base64"])
     assert 'got "base64", want an encoding' in capsys.readouterr().err
+
+
+def archive_in(encoding, files):
+    content = io.BytesIO()
+    with zipfile.ZipFile(content, "w") as file:
+        for name, data in files.items():
+            file.writestr(Undeclared(name.encode(encoding).decode("cp437")), data)
+    return content.getvalue()
+
+
+@pytest.mark.parametrize("option", ["utf-8", "gbk", "cp850"])
+def test_the_names_within_a_students_archive_need_no_encoding(tmp_path, option):
+    work = {"作业本/第三章.ipynb": THREE, "作业本/第四章.ipynb": FOUR, "作业本/说明.txt": b""}
+    files = {
+        "ada.zip": archive_in("gbk", work),
+        "bo.zip": archive_in("utf-8", work),
+        "cy.zip": archive_in("cp950", {"功課3.ipynb": THREE, "作業4.ipynb": FOUR}),
+    }
+    rows = submissions.find([zipped(tmp_path / "class.zip", files)], tmp_path, option).rows
+    assert [(row.name, row.problem) for row in rows[:2]] == [("ada", ""), ("bo", "")]
+    for row in rows if option == "utf-8" else rows[:2]:
+        assert transfer.read_work(row.path).notebooks.keys() == {3, 4}
+
+
+def test_only_the_row_whose_name_cannot_be_decoded_asks_for_the_encoding(tmp_path):
+    files = {"ada.zip": WORK, "bo/作业.zip": WORK, "王伟.zip": WORK, "张敏.zip": WORK}
+    path = written(tmp_path / "class.zip", archive_in("gbk", files))
+    rows = submissions.find([path], tmp_path).rows
+    assert ["--zip-encoding" in row.problem for row in rows] == [False, False, True, True]
+    assert ["--zip-encoding" in row.note for row in rows] == [False, True, False, False]
+
+
+@pytest.mark.slow
+def test_archives_from_windows_and_macos_are_both_graded(tmp_path, capsys):
+    work = {"作业本/4_job.ipynb": book_notebook(4).read_bytes()}
+    files = {"ada.zip": archive_in("gbk", work), "bo.zip": archive_in("utf-8", work)}
+    assert main(["check-notebooks", str(zipped(tmp_path / "class.zip", files))]) == 0
+    assert capsys.readouterr().out.count("wrote nothing") == 2
 
 
 def test_finders_separate_accents_are_joined(tmp_path):
