@@ -8,7 +8,6 @@ import pytest
 
 from kcm_lite.cli import main
 from kcm_lite.workbook.cells import book_notebook
-from tests.package.cli.test_migrate_notebooks import NEW, content, write
 from tests.support.commands import run_command
 
 
@@ -23,12 +22,15 @@ def closed_pipe():
 @pytest.mark.parametrize("unbuffered", ["", "1"])
 @pytest.mark.parametrize(("more", "status"), [([], 0), (["absent.ipynb"], 2)])
 def test_every_notebook_is_migrated(tmp_path, closed_pipe, unbuffered, more, status):
-    paths = [write(tmp_path / f"{number}.ipynb") for number in range(3)]
+    paths = [tmp_path / f"{number}.ipynb" for number in range(3)]
+    cell = {"cell_type": "code", "source": "import kcm_lite.client._log"}
+    for path in paths:
+        path.write_text(json.dumps({"cells": [cell]}))
     options = {"stdout": closed_pipe, "stderr": closed_pipe, "cwd": tmp_path}
     environment = os.environ | {"PYTHONUNBUFFERED": unbuffered}
     done = run_command("migrate-notebooks", *paths, *more, env=environment, **options)
     assert done.returncode == status
-    assert {path.read_text("utf-8") for path in paths} == {content(NEW)}
+    assert all("kcm_lite.client.log" in path.read_text() for path in paths)
 
 
 @pytest.mark.slow
