@@ -349,8 +349,11 @@ class _Loader(importlib.abc.Loader):
         for cell, node in source.imports():
             try:
                 exec(_compile_node(cell, node), namespace)
-            except ImportError as error:
-                traps.reject_circular_import(error, self.cells, self.modules)
+            except Exception as error:
+                if isinstance(error, ImportError):
+                    traps.reject_circular_import(error, self.cells, self.modules)
+                if not _needs_sockets(name, error):
+                    traps.reject_early_import(error, cell, node, source)
                 raise
         namespace.update(values)  # after a cell is split, only the experiment defines its name
         flags = _future_flags(source)

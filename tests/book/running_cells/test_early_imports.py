@@ -44,3 +44,20 @@ def run(request, tmp_path, capsys, monkeypatch):
 
 def test_an_import_that_gets_the_old_value_has_a_warning(run):
     assert FIRST in run("import os\nos.environ['EARLY_MODE'] = 'new'\nimport json")
+
+
+def test_an_import_that_fails_is_explained_and_the_remedy_works(run, tmp_path):
+    (folder := tmp_path / "lib").mkdir()
+    (folder / f"{tmp_path.name}.py").touch()  # each front end gets a module that is not loaded
+    prepare = f"import sys\nsys.path.append({str(folder)!r})\n"
+    output = run(f"{prepare}import {tmp_path.name}")
+    assert FIRST in output and "No module named" in output
+    output = run(f"{prepare}def use():\n    import {tmp_path.name}\nuse()")
+    assert FIRST not in output and "No module named" not in output
+
+
+def test_another_error_of_such_an_import_is_explained(run, tmp_path, monkeypatch):
+    (tmp_path / "needs_mode.py").write_text("import os\nMODE = os.environ['EARLY_NEW']")
+    monkeypatch.syspath_prepend(tmp_path)  # the kernel finds it in its folder
+    output = run("import os\nos.environ['EARLY_NEW'] = 'new'\nimport needs_mode")
+    assert FIRST in output and "KeyError" in output
