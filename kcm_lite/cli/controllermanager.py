@@ -19,7 +19,7 @@ from kcm_lite.api.errors import StatusError
 from kcm_lite.api.kinds.catalog import LATEST
 from kcm_lite.cli.logs import log_to_stderr
 from kcm_lite.cli.report import report
-from kcm_lite.cli.terminal import print_error, print_line, until_closed
+from kcm_lite.cli.terminal import print_error, print_line
 from kcm_lite.manager.command import answer
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.featuregates import text_of
@@ -310,9 +310,8 @@ def main(words: list[str]) -> int:
         lines, ok = command(words, columns=columns, now=now, say=print_line, remote=_remote)
     except Refused as error:
         return print_error(*map(str, error.lines), code=1)
-    with until_closed(sys.stdout):
-        for line in lines:
-            print(escape_lines(line))
+    for line in lines:
+        print(escape_lines(line))
     return 0 if ok else 1
 
 

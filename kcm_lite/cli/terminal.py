@@ -6,8 +6,6 @@ import logging
 import os
 import sys
 import tempfile
-from collections.abc import Iterator
-from contextlib import contextmanager
 from typing import TextIO
 
 from kcm_lite.util.escaping import escape, escape_lines
@@ -38,18 +36,6 @@ def print_line(line: str) -> None:
 def discard_output(stream: TextIO) -> None:
     """Discard a stream's output from now on, so that Python reports no flush error at exit."""
     os.dup2(os.open(os.devnull, os.O_WRONLY), stream.fileno())
-
-
-@contextmanager
-def until_closed(stream: TextIO | None) -> Iterator[None]:
-    """Go on if the reader closes a pipe, as head does, so that the exit code stays right."""
-    try:
-        yield
-        if stream is not None:  # it is None if the caller closed it
-            stream.flush()
-    except BrokenPipeError:
-        assert stream is not None
-        discard_output(stream)
 
 
 def print_error(*lines: str, code: int = 2) -> int:
