@@ -194,7 +194,7 @@ RESULTS = {
     "closing-custom-works": r": acme\n.*: 1\n.*True",
     "closing-timers": r"^500 syncs",
     "closing-one-timer": r"^10 syncs",
-    "closing-skew": r" 1\.0 s  manager-2  Became(?s:.*)12\.0 s  manager-1  Lost",
+    "closing-skew": r" 1\.0 s  manager-2  Became(?s:.*) 2\.0 s  manager-1  Lost",
     "closing-one-leader": r"manager-2  Standing by.*\n$",
     **{f"{group.name}-rules": r"\nThe book's manager follows all" for group in CHAPTERS},
     "closing-stories": r"^(\d .* (\d+) of \2\n){6}\nThe book's manager follows all",
