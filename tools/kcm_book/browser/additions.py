@@ -174,9 +174,8 @@ def _changes(
                     changed |= part.receivers | (part.reads & objects.keys())
             names = names.union(changed, *(objects.get(name, ()) for name in changed))
             value = getattr(step.node, "value", None)
-            if not isinstance(step.node, Definition | Import) and not isinstance(
-                value, ast.Constant
-            ):
+            is_variable = not isinstance(step.node, Definition | Import)
+            if is_variable and not isinstance(value, ast.Constant):
                 whole = objects.get(root(value), set())
                 objects |= {name: {name, *whole} for name in step.effects.binds}
         result.append(names)
