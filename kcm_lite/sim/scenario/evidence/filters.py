@@ -184,9 +184,10 @@ def _identity(workload: Object, wanted: Mapping[str, str]) -> dict[str, str]:
     if isinstance(workload, StatefulSet) and index in ordinals(workload):
         own = f"{workload.metadata.name}-{index}"
         return {POD_NAME_LABEL: own, POD_INDEX_LABEL: str(index)} if name in ("", own) else {}
-    job = workload.spec.job_template if isinstance(workload, CronJob) else workload
-    if not name and value_at(job, "spec.completionMode") == "Indexed":
-        return {COMPLETION_INDEX: str(index)} if index < value_at(job, "spec.completions") else {}
+    if isinstance(workload, Job | CronJob) and not name:
+        spec = (workload.spec.job_template if isinstance(workload, CronJob) else workload).spec
+        if spec.completion_mode == "Indexed" and index < (spec.completions or 0):
+            return {COMPLETION_INDEX: str(index)}
     return {}
 
 
