@@ -1,10 +1,7 @@
 """A chapter that a folder lacks is the book's, and one that cannot be read stops the commands."""
 
 import json
-import os
 import shutil
-import subprocess
-import sys
 import zipfile
 from pathlib import Path
 
@@ -20,6 +17,7 @@ from kcm_lite.workbook.cells import MANAGER_CHAPTERS, read_cells
 from kcm_lite.workbook.transfer import file_name
 from tests.book.running_cells.front_end import KINDS, Editor, started_kernel
 from tests.book.saved_work.support import chapter, encoded, written
+from tests.support.commands import run_unprivileged
 
 pytestmark = pytest.mark.slow
 
@@ -38,10 +36,7 @@ def work(tmp_path, monkeypatch):
 
 
 def as_user(*words):
-    """Run a command for which permissions count, even as root."""
-    limited = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"]
-    command = [*(limited if os.geteuid() == 0 else ()), sys.executable, "-m", "kcm_lite", *words]
-    result = subprocess.run(command, capture_output=True, text=True)
+    result = run_unprivileged(*words)
     return result.returncode, result.stderr
 
 
