@@ -77,9 +77,8 @@ def reading_order(
     plain_classes: set[str] = set()  # inheriting from these runs no code
     objects: set[str] = set()  # even an operator on these can run the package's code
     for position, statement in enumerate(facts):
-        if statement.evaluates & objects or not _is_movable(
-            statement, package_names, plain_classes
-        ):
+        uses_object = bool(statement.evaluates & objects)
+        if uses_object or not _is_movable(statement, package_names, plain_classes):
             order += [*_reordered(movable, facts, model), position]
             movable = []
             if statement.is_assignment:

@@ -86,7 +86,8 @@ def replica_sets(kernel, tmp_path):
     editor = Editor(kernel, "JupyterLab", tmp_path, BOOK, 3)
     editor.run(editor.cells[0].id)
     editor.run([cell.id for cell in editor.cells if cell.module][-1])
-    assert kernel.quietly(STRICTER) == ""
+    # With fewer looks, all of them could miss the event loop's frames by chance.
+    assert kernel.quietly(f"{STRICTER}watchdog.LOOKS = 100") == ""
 
     def run(line):
         editor.run(editor.edit("slow-start", "    batch = 1\n", f"    batch = 1\n    {line}\n"))
