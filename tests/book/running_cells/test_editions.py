@@ -18,6 +18,7 @@ from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.downloads import library, wheel
 from kcm_lite.notebook.package import loading as package
 from kcm_lite.notebook.package import toolkit
+from kcm_lite.notebook.updates import lease_guard
 from kcm_lite.workbook import editions, loading, transfer
 from kcm_lite.workbook.carry import Obstacle, carry, edits_in
 from kcm_lite.workbook.cells import CHAPTERS, FOLDER, NOTEBOOKS, Cell, CellError, read_cells
@@ -394,7 +395,8 @@ def test_if_a_merge_fails_the_download_is_the_readers_edition_and_new_chapters_s
     change(tmp_path, "in the election", "in my election")
     output, files = download()
     assert "your earlier edition" in output and "edit to <chapter 2, cell parse-flags>," in output
-    assert wheel.package_files(opened(tmp_path, 2)[0].cells).items() <= files.items()
+    own = lease_guard.guarded(opened(tmp_path, 2)[0])
+    assert wheel.package_files(own.cells).items() <= files.items()
     with pytest.raises(Obstacle, match=r"(?s)edit to <chapter 2, cell parse-flags>, .*To move on"):
         opened(tmp_path, 3)
     with pytest.raises(Obstacle, match="No earlier edition"):  # that one has no operator
