@@ -27,7 +27,7 @@ def plot(cluster: Cluster, ref: str, *, namespace: str = "") -> go.Figure:
 
     A Job, a CronJob or a pod shows each attempt, and the backoff or other wait before it. Other
     workloads show their pod counts and container restarts, and a Deployment also its revisions and
-    limits. The subtitle has the cause of a stall or a failure, and what was assumed.
+    a rollout's limits. The subtitle has the cause of a stall or a failure, and what was assumed.
 
     Args:
         cluster: A `Cluster` or a `Sandbox` that has run.

@@ -37,6 +37,7 @@ class Counts:
         columns: Each of its counts.
         crashes: Its container ``restarts`` so far, and the pods that are in ``backoff``.
         revisions: The revisions that each of a Deployment's ReplicaSets has had, by its UID.
+        deployed: The UIDs of those ReplicaSets that have had at least one desired replica.
         existing: The existing pods of each owner, by its UID.
     """
 
@@ -44,6 +45,7 @@ class Counts:
         self.created = 0.0
         self.columns: dict[str, Steps] = defaultdict(dict)
         self.revisions: dict[str, dict[int, None]] = defaultdict(dict)
+        self.deployed: set[str] = set()
         self.existing: dict[str, Steps] = defaultdict(dict)
         self._uid = workload.metadata.uid
         self._owners = {self._uid}  # the workload, and its ReplicaSets or Jobs
@@ -114,6 +116,8 @@ class Counts:
             self._set(write.t, "desired", desired if write.new else 0)
         elif belongs and isinstance(obj, ReplicaSet):
             self.revisions[uid][revision(obj) or 0] = None
+            if obj.spec.replicas:
+                self.deployed.add(uid)
         if belongs and isinstance(write.old, Job):
             self._add(write.t, "succeeded", obj.status.succeeded - write.old.status.succeeded)
             self._add(write.t, "failed", obj.status.failed - write.old.status.failed)

@@ -10,7 +10,6 @@ from itertools import cycle
 from math import inf
 from typing import Any
 
-from kcm_lite.api.apps import Deployment
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Pod
 from kcm_lite.api.printers.cells import pod_status
@@ -49,8 +48,6 @@ LINES = {
     "min_available": ("min available", COLOURS["failed"], 1.5, "dot"),
 }
 """Each column's label, color, width and dash. Wide lines come first, so overlaps stay visible."""
-LIMITS = {"max_pods": "bottom", "min_available": "top"}
-"""These lines have a label in the plot, which shortens the legend. The value is its anchor."""
 
 MAX_ROWS = 24
 """With more attempts than this, the rows get thinner, and only some of them have a label."""
@@ -168,7 +165,7 @@ def counts_figure(cluster: Cluster, workload: Any, notes: Sequence[str]) -> Figu
     layout = _layout(workload, summary, notes, start, end, 280)
     shown = {"existing", "ready", "desired"}
     shown |= {name for name in ("terminating", "backoff") if len(columns[name]) > 1}
-    if isinstance(workload, Deployment):
+    if len(counts.deployed) > 1:  # the limits apply only between revisions, and not to scaling
         shown |= {"max_pods", "min_available"}
     if "available" in columns and workload.spec.min_ready_seconds:
         shown.add("available")
@@ -177,9 +174,6 @@ def counts_figure(cluster: Cluster, workload: Any, notes: Sequence[str]) -> Figu
         if name in shown:
             style = {"color": color, "width": width, "dash": dash}
             data.append(step_line(until(columns[name], cluster.now), label, style))
-            if name in LIMITS:
-                data[-1]["showlegend"] = False
-                layout.setdefault("annotations", []).append(_limit_label(name, columns[name]))
     top = max(1, *(count for name in shown for _, count in columns[name]))
     layout["yaxis"] |= {"title": {"text": "pods"}, "range": [-0.03 * top, 1.08 * top]}
     layout["yaxis"]["dtick"] = 1 if top < 8 else None
@@ -199,18 +193,6 @@ def counts_figure(cluster: Cluster, workload: Any, notes: Sequence[str]) -> Figu
             "automargin": True,
         }
     return {"data": data + axis_traces(layout), "layout": layout}
-
-
-def _limit_label(name: str, points: Sequence[tuple[float, int]]) -> Json:
-    label, color, *_ = LINES[name]
-    _, count = points[-1]
-    if count:
-        place = {"x": 1, "xanchor": "right", "yanchor": LIMITS[name]}
-    else:  # there is no room below the axis, and both limits can be 0
-        place = {"x": 1 if name == "min_available" else 0, "yanchor": "bottom"}
-    return annotation(label, xref="paper", y=count, **place) | {
-        "font": {"color": color, "size": 12}
-    }
 
 
 def _lifetime_notes(cluster: Cluster, obj: Any) -> Iterator[str]:

@@ -121,7 +121,9 @@ def test_a_rollout_has_its_revisions_limits_and_counts(manager):
     last = {trace.name: trace.y[-1] for trace in plot(cluster, WEB).data}
     assert last.pop("terminating") == 1
     limits = {"max pods": 5, "min available": 3}
-    assert {label.text: label.y for label in plot(cluster, WEB).layout.annotations} == limits
+    figure = plot(cluster, WEB)  # only the legend names the limits, so no label covers the data
+    assert not figure.layout.annotations
+    assert all(trace.showlegend is not False for trace in figure.data if trace.name in limits)
     assert (
         last == {"revision 1": 0, "revision 2": 4, "existing": 4, "ready": 4, "desired": 4} | limits
     )
@@ -132,6 +134,26 @@ def test_a_rollout_has_its_revisions_limits_and_counts(manager):
     assert (len(pods), pods.owner.nunique()) == (8, 2)
     assert list((pods.ready - pods.created).round()) == [2] * 8
     assert pods.finished[:4].notna().any() and pods.finished[4:].isna().all()
+
+
+@both
+def test_a_deployment_that_only_scales_has_no_limits(manager):
+    with new_cluster(web(3), manager) as cluster:
+        for replicas in (3, 80, 5):
+            cluster.scale(WEB, replicas)
+            cluster.wait(WEB)
+    names = {trace.name for trace in plot(cluster, WEB).data}
+    assert "desired" in names and names.isdisjoint({"max pods", "min available"})
+
+
+def test_a_rollout_that_cannot_create_a_pod_has_its_limits():
+    quota = {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "pods"}}
+    cluster = new_cluster([quota | {"spec": {"hard": {"pods": "3"}}}, web(3)])
+    cluster.wait(WEB)
+    cluster.set_image(WEB, "app:2")
+    cluster.run_for(10)
+    last = {trace.name: trace.y[-1] for trace in plot(cluster, WEB).data}
+    assert (last["revision 2"], last["max pods"], last["min available"]) == (0, 4, 3)
 
 
 @pytest.mark.parametrize("kind", ["ReplicaSet", "StatefulSet", "DaemonSet"])
