@@ -19,6 +19,7 @@ from kcm_book.documents import manifest
 from kcm_book.execution import cache, execute
 from kcm_book.pages import (
     appendix,
+    cell_links,
     cells,
     checks,
     downloads,
@@ -130,6 +131,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     app.connect("env-before-read-docs", execute.fill_cache)
     progress.setup(app)
     builders.setup(app)
+    cell_links.setup(app)
     downloads.setup(app)
     images.setup(app)
     licenses.setup(app)
