@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import Any
 
 from kcm_lite.api.errors import StatusError
-from kcm_lite.notebook import places
+from kcm_lite.notebook import places, plots
 from kcm_lite.notebook.guard.lines import MAX_LINES
 from kcm_lite.notebook.guard.watchdog import TURN, Endless, release, watchdog
 from kcm_lite.notebook.live import SESSION
@@ -70,8 +70,8 @@ class Feedback:
         text = places.named(f"{'Passed' if self.passed else 'Not yet'}: {self.message}")
         lines = [textwrap.fill(line, WIDTH, break_on_hyphens=False) for line in text.splitlines()]
         places.say(*lines, *self.traceback.splitlines())
-        if self.plot:
-            self.plot.show()
+        if self.plot:  # in a script, its `show` would open a browser that nobody has asked for
+            plots.renderer(self.plot.figure, self.plot.caption)
 
 
 Answer = Callable[..., Any]

@@ -2,18 +2,23 @@
 
 from __future__ import annotations
 
+import textwrap
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from html import escape
+from importlib import import_module
+from importlib.util import find_spec
 from itertools import cycle
+from pathlib import Path
 from typing import Any
 
-from kcm_lite.notebook.plotmarks import Marks, annotate, label_spans
+from kcm_lite.notebook.plotmarks import ROW, Marks, annotate, label_spans
 from kcm_lite.util.values import plain, plain_arguments
 from kcm_lite.viz.figures import COLOURS, SETS, Figure
-from kcm_lite.viz.jupyter import current_shell
-from kcm_lite.viz.parts import Json, bars
-from kcm_lite.viz.show import captioned
+from kcm_lite.viz.jupyter import HEIGHT, current_shell
+from kcm_lite.viz.parts import Json, annotation, bars
+from kcm_lite.viz.show import WIDTH, captioned
+from kcm_lite.viz.workloads.output import require
 
 Series = Mapping[str, Iterable[Sequence[float]]]
 
@@ -159,10 +164,35 @@ class Plot:
         return cls(_figure(data, barmode="stack", xaxis=x_axis, yaxis=y_axis), caption)
 
     def show(self) -> None:
-        """Display the plot, in a notebook or on the site."""
-        renderer(self.figure, self.caption)
+        """Display the plot in a notebook or on the site. From a script, it opens in a browser."""
+        if renderer is _show_in_jupyter and current_shell() is None and _has_plotly_renderer():
+            self._with_caption("show").show()
+        else:
+            renderer(self.figure, self.caption)
 
     _ipython_display_ = show  # for a cell's last expression
+
+    def write_html(self, file: str | Path, **options: Any) -> None:
+        """Save the plot and its caption as a page. The options are those of Plotly's method."""
+        self._with_caption("write_html").write_html(file, **options)
+
+    def write_image(self, file: str | Path, **options: Any) -> None:
+        """Save them as an image, such as a PNG file. Plotly needs kaleido and Chrome for that."""
+        self._with_caption("write_image").write_image(file, **options)
+
+    def _with_caption(self, method: str) -> Any:
+        """Return a Plotly figure that has the caption below its axes."""
+        require(method, "plotly")
+        import plotly.graph_objects as go
+
+        lines = [_text(line) for line in textwrap.wrap(self.caption, WIDTH)]
+        place = {"xref": "paper", "x": 0.5, "yref": "paper", "y": 0, "yanchor": "top"}
+        figure = go.Figure(self.figure)
+        figure.add_annotation(annotation("<br>".join(lines), yshift=-60, **place))
+        extra = ROW * (len(lines) + 1)
+        height = (figure.layout.height or HEIGHT) + extra
+        margin = {"t": 50, "r": 24, "b": 60 + extra}
+        return figure.update_layout(template="plotly_white", height=height, margin=margin)
 
 
 def plot_steps(
@@ -228,9 +258,14 @@ def _text(label: str) -> str:
     return escape(str(label), quote=False)  # plotly interprets HTML tags
 
 
+def _has_plotly_renderer() -> bool:
+    """Plotly has none on a machine without a browser, where its ``show`` draws nothing."""
+    return bool(find_spec("plotly") and import_module("plotly.io").renderers.default)
+
+
 def _show_in_jupyter(figure: Figure, caption: str) -> None:
     if current_shell() is None:
-        print(f"{caption} (To see the plot, run this code in a notebook.)")
+        print(f"{caption} (To see the plot, use a notebook or write_html.)")
         return
     import plotly.graph_objects as go
 

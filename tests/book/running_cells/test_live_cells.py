@@ -68,6 +68,12 @@ CASES = {
         "traceback",
         "to_pandas needs Jupyter",
     ),
+    "a file needs Plotly": (
+        LAST,
+        {LAST: "from kcm_lite.notebook import Plot; Plot.lines({}, '').write_html('a.html')"},
+        "traceback",
+        "write_html needs Jupyter",
+    ),
 }
 
 

@@ -37,6 +37,8 @@ MAX_PLOTS = 10
 NEEDS_KERNEL = ("ipywidgets", "numpy", "pandas", "plotly")
 IPYTHON_SYNTAX = re.compile(r"\s*([%!?]|[\w.]+\?+\s*$)")
 IN_JUPYTER = "needs Jupyter, so open this notebook on Binder or with `jupyter lab`."
+JUPYTER_ONLY = ("to_pandas ", "write_html ", "write_image ")
+"""How their errors start. Those suggest pip, which does not help in a page."""
 
 
 class SiteFigure(plots.Plot):
@@ -160,8 +162,8 @@ async def capture(
             await work(vars(module))
     except BaseException as error:  # sys.exit() would otherwise shut down the interpreter
         failure = explain(error)
-        if isinstance(error, ModuleNotFoundError) and str(error).startswith("to_pandas "):
-            failure = f"to_pandas {IN_JUPYTER}\n"
+        if isinstance(error, ModuleNotFoundError) and str(error).startswith(JUPYTER_ONLY):
+            failure = f"{str(error).split()[0]} {IN_JUPYTER}\n"
         elif isinstance(error, SyntaxError) and IPYTHON_SYNTAX.match(error.text or ""):
             failure += f"\nA magic, a shell command or a question mark for help {IN_JUPYTER}\n"
         elif isinstance(error, ModuleNotFoundError) and error.name in NEEDS_KERNEL:
