@@ -1,6 +1,5 @@
-"""The table of *Teach a workshop* follows the chapters."""
+"""The plan of *Teach a workshop* follows the chapters."""
 
-import re
 import shutil
 
 import pytest
@@ -9,7 +8,7 @@ from kcm_book.export import workshop
 from tests.support.tools import ROOT
 
 PAGE = "guides/teach_a_workshop.md"
-CAP = "longest retry delay (cap)"
+RETRIES = "retries (backoffLimit)"
 
 
 @pytest.fixture
@@ -27,38 +26,42 @@ def change(path, old, new):
 
 
 def minutes(book):
-    return [int(row["minutes"]) for row in workshop.ROW.finditer((book / PAGE).read_text("utf-8"))]
+    rows = workshop.ROW.findall((book / PAGE).read_text("utf-8"))
+    return {part.removeprefix("[").partition("](")[0]: int(time) for part, time in rows}
 
 
 def test_the_table_is_current_and_covers_the_six_chapters_and_the_export(book):
     assert workshop.run(check=True, page=book / PAGE) == 0
-    table = (book / PAGE).read_text("utf-8").split("\n| --- ")[1].partition("\n\n")[0]
-    assert set(re.findall(r"\.\./(\d)_", table)) == set("1234567")
-    *rows, total = minutes(book)
-    assert len(rows) + 1 == table.count("\n") and min(rows) > 0 and total == sum(rows)
+    text, times = (book / PAGE).read_text("utf-8"), minutes(book)
+    assert {link[3] for link, _ in workshop.LINK.findall(text)} == set("1234567")
+    planned = sum(times[title] for title, _ in workshop.PART.findall(text))
+    assert planned == times[workshop.PLANNED] <= 85
+    assert planned + times["Setup"] + times["Break"] == times[workshop.TOTAL] <= 120
+    assert times["12. Export"] == 10
 
 
 @pytest.mark.parametrize(
-    ("chapter", "old", "new", "message"),
+    ("file", "old", "new", "message"),
     [
-        ("3_replicaset", "## Slow start", "## Batches", "no section #slow-start"),
-        ("1_startup", CAP, "cap", f"lack {CAP!r}"),
-        ("4_job", "step_through(", "other(", "lack 'The step player'"),
-        ("1_startup", "WorkQueue.add", "WorkQueue.put", "lack 'WorkQueue.add'"),
-        ("1_startup", "another 10 to", "another 90 to", "cut it to 120"),
+        ("3_replicaset.ipynb", '"replicaset-batches"', '"other"', "no cell replicaset-batches"),
+        ("4_job.ipynb", RETRIES, "retries", f"must have {RETRIES!r}"),
+        ("6_expectations.ipynb", "step_through(", "other(", "has no player"),
+        ("4_job.ipynb", "images/job_completions", "other", "has no drawing"),
+        ("1_startup.ipynb", "run_for(9)", "run_for(8)", "must have 'run_for(9)'"),
+        ("1_startup.ipynb", "another 10 to", "another 11 to", "cut it to 85"),
+        (PAGE, "- Player:", "- Film:", "one of: Drawing, Player"),
     ],
 )
-def test_a_change_that_needs_an_author_fails(book, capsys, chapter, old, new, message):
-    change(book / f"{chapter}.ipynb", old, new)
+def test_a_change_that_needs_an_author_fails(book, capsys, file, old, new, message):
+    change(book / file, old, new)
     assert workshop.run(check=False, page=book / PAGE) == 1
     assert message in capsys.readouterr().out
 
 
-def test_a_longer_section_outdates_its_row_and_the_total(book):
+def test_a_shorter_part_outdates_its_row_and_the_sums(book):
     before = minutes(book)
-    change(
-        book / "1_startup.ipynb", "This command calls no", "word " * 400 + "This command calls no"
-    )
+    change(book / PAGE, "- Drawing: [completions", "Skip [completions")
     assert workshop.run(check=True, page=book / PAGE) == 1 and minutes(book) == before
     assert workshop.run(check=False, page=book / PAGE) == 0
-    assert minutes(book) == [before[0] + 2, *before[1:-1], before[-1] + 2]
+    shorter = {row: before[row] - 2 for row in ("9. Job", workshop.PLANNED, workshop.TOTAL)}
+    assert minutes(book) == before | shorter

@@ -1,34 +1,52 @@
-"""Write the minutes into the table of *Teach a workshop*, and check what that table names.
+"""Write the minutes into the table of *Teach a workshop*, and check what its plan names.
 
-A row's minutes are the reading time of the sections that it links to, rounded up. The exercise
-takes the time that its chapter gives for writing the fix. A control in italics must be the label
-of a slider in those sections, and text in backticks must be in their code.
+Each numbered part has a list of things to show, and a question::
+
+    ### 9. Job
+
+    - Drawing: [completions](../4_job.ipynb#cell-id=job-desired-text). A Job runs pods until ...
+    - Experiment: [a failing Job](../4_job.ipynb#cell-id=job-widget). Each pod runs for ...
+
+    **Ask:** When does it fail? In [the experiment](...), set *retries (backoffLimit)* to `8`.
+
+This one takes 2 + 2 minutes of talking, and 2 for the question. Each link must name a cell of the
+right kind, and the question's cell must have the controls to set, or the code to change.
 """
 
 from __future__ import annotations
 
 import json
-import math
 import re
-from collections import defaultdict
 from pathlib import Path
 
-from kcm_book.export.reading_times import exact_minutes
 from kcm_book.page_lists import ROOT
-from kcm_lite.workbook.cells import Json, source_of
+from kcm_lite.workbook.cells import source_of
 
 PAGE = ROOT / "book/guides/teach_a_workshop.md"
-LIMIT = 120
-ROW = re.compile(
-    r"^\| (?P<sections>[^|]+) \| (?P<minutes>\d+) \|(?P<control>[^|]*)\|", re.MULTILINE
-)
-LINK = re.compile(r"\]\(([^)#]+)#([^)]+)\)")
-HEADING = re.compile(r"^##+ (.+)", re.MULTILINE)
-PLAYER = "The step player"
+LIMIT = 85
+"""The most minutes that the parts may take, without the setup and the break."""
+MINUTES = {"Drawing": 2, "Player": 2, "Experiment": 2, "Example": 1, "Export": 10}
+QUESTION_MINUTES = 2
+EVIDENCE = {
+    "Drawing": "](images/",
+    "Player": "step_through(",
+    "Experiment": "explore(",
+    "Exercise": "#| answer",
+}
+"""What a cell of each kind contains."""
+PLANNED, TOTAL = "**Without setup and break**", "**Total**"
+
+ROW = re.compile(r"^\| (?P<part>[^|]+) \| (?P<minutes>\d+) \|$", re.MULTILINE)
+PART = re.compile(r"^### (\d+\. [^\n]+)\n(.*?)(?=^##|\Z)", re.MULTILINE | re.DOTALL)
+LINK = re.compile(r"\]\(([^)#]+)#cell-id=([^)]+)\)")
+ITEM = re.compile(r"^- (\w+): (.+)", re.MULTILINE)
+QUESTION = re.compile(r"^\*\*Ask.+", re.MULTILINE)
+CHANGE = re.compile(r"change `([^`]+)` to `([^`]+)`")
+SETTING = re.compile(r"\*([^*]+)\* to `([^`]+)`")
 
 
 class OutdatedError(Exception):
-    """The table names something that the chapters do not have."""
+    """The plan names something that the chapters do not have."""
 
 
 def run(check: bool, page: Path = PAGE) -> int:
@@ -51,60 +69,67 @@ def run(check: bool, page: Path = PAGE) -> int:
 
 
 def with_minutes(text: str, folder: Path) -> str:
-    """Return the page with the minutes of each row, and their sum in the last row."""
+    """Return the page with the minutes of each part, and their sums in the last two rows."""
+    parts = {title: _minutes(body, folder) for title, body in PART.findall(text)}
+    planned = sum(parts.values())
+    if planned > LIMIT:
+        raise OutdatedError(f"the plan takes {planned} minutes; cut it to {LIMIT}")
     times: list[int] = []
 
     def update(row: re.Match[str]) -> str:
-        if is_total := row["sections"] == "**Total**":
-            if sum(times) > LIMIT:
-                raise OutdatedError(f"the table takes {sum(times)} minutes; cut it to {LIMIT}")
-        else:
-            times.append(_minutes(row["sections"], row["control"].strip(), folder))
-        return f"| {row['sections']} | {sum(times) if is_total else times[-1]} |{row['control']}|"
+        sums = {PLANNED: planned, TOTAL: sum(times)}
+        if row["part"] in sums:
+            return f"| {row['part']} | {sums[row['part']]} |"
+        title = row["part"].removeprefix("[").partition("](")[0]
+        times.append(parts.get(title, int(row["minutes"])))
+        return f"| {row['part']} | {times[-1]} |"
 
     return ROW.sub(update, text)
 
 
-def _minutes(sections: str, control: str, folder: Path) -> int:
-    cells: list[Json] = []
-    opening = ""
-    for link, anchor in LINK.findall(sections):
-        found = _sections(folder / link) if (folder / link).exists() else {}
-        if anchor not in found:
-            raise OutdatedError(f"{link} has no section #{anchor}; correct or remove that link")
-        cells += found[anchor]
-        opening = source_of(found[""][0])
-    _check_control(control, cells)
-    if not sections.startswith("**Exercise"):
-        return math.ceil(exact_minutes(cells))
-    if not (estimate := re.search(r"another (\d+) to write the fix yourself", opening)):
+def _minutes(part: str, folder: Path) -> int:
+    for link, cell_id in LINK.findall(part):
+        _source(folder / link, cell_id)
+    questions = QUESTION.findall(part)
+    for question in questions:
+        _check_question(question, folder)
+    items = ITEM.findall(part)
+    talking = sum(_item_minutes(kind, text, folder) for kind, text in items)
+    if any(kind == "Export" for kind, _ in items):  # its time includes the question
+        return talking
+    return talking + QUESTION_MINUTES * len(questions)
+
+
+def _item_minutes(kind: str, text: str, folder: Path) -> int:
+    links = LINK.findall(text)
+    if not links or kind not in MINUTES | EVIDENCE:
+        kinds = ", ".join(MINUTES | EVIDENCE)
+        raise OutdatedError(f'"{kind}: {text}" needs a link to a cell, and one of: {kinds}')
+    link, cell_id = links[0]
+    if EVIDENCE.get(kind, "") not in _source(folder / link, cell_id):
+        raise OutdatedError(f"the cell {cell_id} has no {kind.lower()}; link to one that has")
+    if kind != "Exercise":
+        return MINUTES[kind]
+    chapter = (folder / link).read_text(encoding="utf-8")
+    if not (estimate := re.search(r"another (\d+) to write the fix yourself", chapter)):
         raise OutdatedError("the exercise's chapter gives no time to write the fix yourself")
     return int(estimate[1])
 
 
-def _check_control(control: str, cells: list[Json]) -> None:
-    code = "\n".join(source_of(cell) for cell in cells if cell["cell_type"] == "code")
+def _check_question(question: str, folder: Path) -> None:
+    code = "\n".join(_source(folder / link, cell_id) for link, cell_id in LINK.findall(question))
     labels = re.findall(r'Control\(\s*\[.*?\],\s*"([^"]+)"', code, re.DOTALL)
-    missing = [label for label in re.findall(r"\*([^*]+)\*", control) if label not in labels]
-    missing += [text for text in re.findall(r"`([^`]+)`", control) if text not in code]
-    if PLAYER in control and "step_through(" not in code:
-        missing.append(PLAYER)
+    missing = [label for label, _ in SETTING.findall(question) if label not in labels]
+    missing += [old for old, _ in CHANGE.findall(question) if code.count(old) != 1]
     if missing:
         raise OutdatedError(
-            f"its row's sections lack {missing[0]!r}; name a control that they have"
+            f"a question's cell must have {missing[0]!r} exactly once; correct that question"
         )
 
 
-def _sections(notebook: Path) -> dict[str, list[Json]]:
-    """Return the cells from each heading to the next, by its anchor. A heading splits its cell."""
-    sections: dict[str, list[Json]] = defaultdict(list)
-    anchor = ""
-    for cell in json.loads(notebook.read_bytes())["cells"]:
-        if cell["cell_type"] != "markdown":
-            sections[anchor].append(cell)
-            continue
-        for part in re.split(r"(?m)^(?=##+ )", source_of(cell)):
-            if heading := HEADING.match(part):
-                anchor = re.sub(r"[^\w -]", "", heading[1].lower()).replace(" ", "-")
-            sections[anchor].append(cell | {"source": [part]})
-    return sections
+def _source(notebook: Path, cell_id: str) -> str:
+    cells = json.loads(notebook.read_bytes())["cells"] if notebook.exists() else []
+    for cell in cells:
+        if cell["id"] == cell_id:
+            return source_of(cell)
+    raise OutdatedError(f"{notebook.name} has no cell {cell_id}; correct or remove that link")
