@@ -225,6 +225,8 @@ def requeue_stuck_deployment(
         return
     since = current.last_update_time or EPOCH
     left = (since - dc.clock.now()).total_seconds() + deadline
+    if left < 1 and current.reason == DONE:
+        return  # a finished rollout cannot time out, so the retries would never end
     decide(dc, d, "requeue", d, f"no progress: the progress deadline expires in {left:g} s")
     if left < 1:  # it is about to pass, so retry with backoff until it has
         dc.queue.add_rate_limited(object_key(d))

@@ -561,7 +561,7 @@ def test_what_has_timed_out_or_was_done_is_not_timed(reason: str) -> None:
     w.sync()
     assert w.calls == []
     w.clock.run_for(1000)
-    assert w.queued() == ([KEY] if reason[0] == "N" else [])
+    assert w.queued() == []
 
 
 def test_without_a_deadline_there_is_no_progress_to_tell() -> None:
