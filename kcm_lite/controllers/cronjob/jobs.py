@@ -66,14 +66,16 @@ def drop_active(view: SyncState, uid: str) -> None:
 
 async def observe_jobs(cc: CronJobController, view: SyncState, jobs: list[Job]) -> None:
     """Update ``status.active`` and ``status.lastSuccessfulTime`` from the observed Jobs."""
+    active = {ref.uid for ref in view.cron_job.status.active}
     for job in jobs:
-        if is_job_finished(job):
+        if job.status.conditions and is_job_finished(job):
             _observe_finished(cc, view, job)
-        elif not is_active(view.cron_job, job.metadata.uid):
+        elif job.metadata.uid not in active:
             meta = view.cron_job.metadata
             fresh = await cc.client.get(CronJob, meta.namespace, meta.name)
             if is_active(fresh, job.metadata.uid):
                 view.cron_job = fresh  # the cache was behind our own last write
+                active = {ref.uid for ref in fresh.status.active}
                 continue
             name = job.metadata.name
             message = f"Saw a job that the controller did not create or forgot: {name}"
@@ -111,6 +113,7 @@ def finished_condition(job: Job) -> str:
 async def clean_up_finished_jobs(cc: CronJobController, view: SyncState, jobs: list[Job]) -> None:
     """Delete the oldest finished Jobs that exceed the history limits."""
     spec = view.cron_job.spec
+    jobs = [job for job in jobs if job.status.conditions]  # a running Job normally has none
     for condition, limit in (
         ("Complete", spec.successful_jobs_history_limit),
         ("Failed", spec.failed_jobs_history_limit),

@@ -97,7 +97,7 @@ def may_start(cc: CronJobController, view: SyncState, at: datetime, now: datetim
     if lateness is not None and at + lateness < now:
         warn(cc, view, "MissSchedule", f"Missed scheduled time to start a job: {run}")
         return False
-    already_started = any(ref.name == job_name(cron_job, at) for ref in status.active)
+    already_started = job_name(cron_job, at) in [ref.name for ref in status.active]
     if already_started or status.last_schedule_time == at:
         return False
     if spec.concurrency_policy == FORBID and status.active:
