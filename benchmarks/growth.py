@@ -53,8 +53,8 @@ def apps(kind: str, count: int, **spec: Any) -> list[Manifest]:
     return [workload(kind, f"app-{number}", **spec) for number in range(count)]
 
 
-def jobs(count: int, completions: int) -> list[Manifest]:
-    return apps("Job", count, command="sleep 5", completions=completions, parallelism=10)
+def jobs(count: int, completions: int, command: str = "sleep 5") -> list[Manifest]:
+    return apps("Job", count, command=command, completions=completions, parallelism=10)
 
 
 def stateful_sets(count: int, replicas: int) -> list[Manifest]:
@@ -63,12 +63,12 @@ def stateful_sets(count: int, replicas: int) -> list[Manifest]:
     return apps("StatefulSet", count, replicas=replicas, volumeClaimTemplates=[claim])
 
 
-def cron_jobs(count: int) -> list[Manifest]:
+def cron_jobs(count: int, command: str = "sleep 5") -> list[Manifest]:
     def every_minute(job: Manifest) -> Manifest:
         spec = {"schedule": "* * * * *", "jobTemplate": {"spec": job["spec"]}}
         return job | {"kind": "CronJob", "spec": spec}
 
-    return [every_minute(job) for job in jobs(count, 1)]
+    return [every_minute(job) for job in jobs(count, 1, command)]
 
 
 def ref_of(manifest: Manifest) -> str:
@@ -131,6 +131,47 @@ def small_manager(case: Case, folder: Path) -> Operations:
         yield from library(sandbox, case, "Sandbox")
 
 
+def unavailable(case: Case, folder: Path) -> Operations:
+    """Keep a Deployment unavailable for the same time, for each of three causes."""
+    (manifest,) = case.manifests
+
+    def never_ready() -> None:
+        with Cluster(profile={"neverReady": True}) as cluster:
+            play(cluster, case)
+
+    def crash_loop() -> None:
+        with Cluster() as cluster:
+            play(cluster, case._replace(manifests=apps("Deployment", 1, command="sleep 5; exit 1")))
+
+    def no_capacity() -> None:
+        with Cluster(nodes=1, node={"allocatable": {"pods": 2}}) as cluster:
+            cluster.apply(manifest)
+            cluster.wait(ref_of(manifest))
+            cluster.scale(ref_of(manifest), 3)
+            cluster.run_for(case.seconds)
+
+    yield "never ready", never_ready
+    yield "crash loop", crash_loop
+    yield "no capacity", no_capacity
+
+
+def rollouts(case: Case, folder: Path) -> Operations:
+    """Apply each version of a Deployment as soon as the previous one has rolled out."""
+
+    def loop() -> None:
+        with Cluster(nodes=case.nodes) as cluster:
+            for manifest in case.manifests:
+                cluster.apply(manifest)
+                cluster.wait(ref_of(manifest))
+
+    yield "apply, wait", loop
+
+
+def versions(count: int) -> list[Manifest]:
+    spec: Manifest = {"replicas": 3, "revisionHistoryLimit": 2}
+    return [workload("Deployment", "web", image=f"app:{n}", **spec) for n in range(count)]
+
+
 def scenario(case: Case, folder: Path) -> Operations:
     """Update one Deployment every ten seconds, with three assertions about each."""
     actions, assertions = [], []
@@ -161,6 +202,13 @@ WORKLOADS: dict[str, tuple[int, Callable[[Case, Path], Operations], Callable[[in
     "nodes": (100, full_manager, lambda n: Case(apps("DaemonSet", 1), nodes=n)),
     "cronjobs": (20, full_manager, lambda n: Case(cron_jobs(n), seconds=600)),
     "minutes": (240, full_manager, lambda n: Case(cron_jobs(1), seconds=60 * n)),
+    "active-jobs": (
+        60,
+        command,
+        lambda n: Case(cron_jobs(1, "sleep infinity"), seconds=60 * n),
+    ),
+    "unavailable-minutes": (60, unavailable, lambda n: Case(apps("Deployment", 1), seconds=60 * n)),
+    "rollouts": (10, rollouts, lambda n: Case(versions(n))),
     "scenario": (50, scenario, lambda n: Case(apps("Deployment", n, replicas=3))),
     "small-deployments": (10, small_manager, lambda n: Case(apps("Deployment", n, replicas=10))),
     "small-completions": (200, small_manager, lambda n: Case(jobs(1, n))),

@@ -187,6 +187,15 @@ def is_overdue(obj: Any) -> bool:
     return isinstance(obj, Deployment) and any(c.reason == TIMED_OUT for c in obj.status.conditions)
 
 
+def awaits_cleanup(cluster: Engine, obj: Any) -> bool:
+    """Return whether an object is a complete Deployment that exceeds its history limit."""
+    if not isinstance(obj, Deployment) or verdict_of(obj) != "complete":
+        return False
+    owned = cluster._children.of(ReplicaSet, [obj.metadata.uid])
+    old = sum(rs.metadata.deletion_timestamp is None for rs in owned) - 1
+    return obj.spec.revision_history_limit is not None and old > obj.spec.revision_history_limit
+
+
 def pods_of(cluster: Engine, obj: Any, *, finished: bool = True) -> list[Pod]:
     """Return the pods of a workload, optionally without those that have finished."""
     owners = [obj.metadata.uid]

@@ -28,12 +28,7 @@ from kcm_lite.sim.kubelet.runtime import MAX_BACKOFF
 from kcm_lite.sim.report.history import is_owned_by
 from kcm_lite.sim.report.status import has_finished, is_observed
 from kcm_lite.sim.waiting.durations import unknown_durations
-from kcm_lite.sim.waiting.goals import (
-    Condition,
-    Goal,
-    is_overdue,
-    matches_pods,
-)
+from kcm_lite.sim.waiting.goals import Condition, Goal, awaits_cleanup, is_overdue, matches_pods
 from kcm_lite.sim.waiting.limits import DAY, time_limit
 from kcm_lite.sim.waiting.messages import error_lines, log_expired_durations, warn_about_caveats
 from kcm_lite.trace import ApiWrite
@@ -44,6 +39,9 @@ REACTION = 2.0
 
 STRETCH = 60.0
 """Seconds between the checks for a dead end. Periodic loops, such as pod GC, run within it."""
+
+CLEANUP_STEP = 0.01
+"""The shortest time, in seconds, between the checks for the deletion of old ReplicaSets."""
 
 CREATORS: dict[str, type[Object]] = {
     "Pod": StatefulSet,
@@ -101,7 +99,22 @@ def wait(
         warn_about_caveats(cluster, waiter.obj)
     else:
         log_expired_durations(cluster, waiter.obj)
-    return round(cluster.now - waiter.start, 9)
+    seconds = round(cluster.now - waiter.start, 9)
+    _allow_cleanup(cluster, target, None if limit is None else waiter.start + limit)
+    return seconds
+
+
+def _allow_cleanup(cluster: Engine, target: Target, deadline: float | None) -> None:
+    """Give the controller a moment to delete a Deployment's old ReplicaSets.
+
+    It does so only after it has observed a complete status. An ``apply`` at the very instant of
+    that status would prevent this, so a loop of rollouts would keep all their ReplicaSets.
+    """
+    latency = cluster.transport.latency
+    end = cluster.now + REACTION + latency.watch
+    end = round(end if deadline is None else min(end, deadline), 9)
+    while cluster.now < end and awaits_cleanup(cluster, cluster.stored(target)):
+        cluster.run_until(min(cluster.now + max(latency.call, CLEANUP_STEP), end))
 
 
 class _Waiter:
