@@ -93,7 +93,7 @@ def assumptions_of(cluster: Engine, *, _pods: list[Pod] | None = None) -> dict[s
         ns.metadata.name: level
         for ns in cluster.objects(Namespace)
         if (level := ns.metadata.labels.get(ENFORCE_LABEL, "privileged")) != "privileged"
-        and cluster.kubelets.profile.version == 1
+        and not cluster.kubelets.profile._rules.pod_security
     }
     storage = cluster.storage
     products = {} if upgrade_time(cluster) is None else products_of(cluster.inert)
@@ -189,7 +189,7 @@ def _start_assumptions(cluster: Engine, spec: PodSpec) -> Iterator[str]:
 
 def _ignored_probes(cluster: Engine, spec: PodSpec) -> Iterator[str]:
     """Yield the liveness probes that cannot run, which the kubelet ignores."""
-    for container in spec.containers if cluster.kubelets.profile.version > 1 else ():
+    for container in spec.containers if cluster.kubelets.profile._rules.start_checks else ():
         if (defect := defect_of(container, spec)) and defect.kind == "liveness":
             yield f"a probe that cannot run ({defect.cause})"
 

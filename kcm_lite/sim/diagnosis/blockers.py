@@ -278,7 +278,7 @@ def never_started(final: FinalState, owners: Iterable[Object]) -> list[str]:
 def lost_causes(final: FinalState, job: Job) -> list[str]:
     """Say what kept the pods of a failed Job from being created or from starting."""
     spec = job.spec.template.spec
-    checked = spec.containers if final.cluster.kubelets.profile.version > 1 else ()
+    checked = spec.containers if final.cluster.kubelets.profile._rules.start_checks else ()
     defects = filter(None, (defect_of(container, spec) for container in checked))
     hooks = [defect.cause for defect in defects if defect.kind == HOOK_FAILED]  # its pod is Running
     return [*never_started(final, [job]), *hooks, *_create_error(final, job)]
@@ -316,8 +316,8 @@ def _pod_state(final: FinalState, pod: Pod) -> str:
     if state is not None and (why := fatal_probe(pod.spec, state.behaviour.ready_after)):
         return f"restarting repeatedly: {why}"
     if state is not None and is_owned_by(pod, Job):
-        version = final.cluster.kubelets.profile.version
-        if why := endless_command(pod.spec, state.behaviour, version):
+        rules = final.cluster.kubelets.profile._rules
+        if why := endless_command(pod.spec, state.behaviour, rules):
             return f"never finishing: {why}"
     if problem := container_problem(pod):
         return f"in {problem}"
@@ -353,7 +353,7 @@ def _start_problem(cluster: Engine, pod: Pod) -> str:
         matters = pod.spec.restart_policy == "Always" or (run.init and run.has("startup"))
         if run.defect and run.has("startup", "readiness") and matters:
             return f"never ready: {run.defect.cause}"
-    return command_problem(state, cluster.kubelets.profile.version)
+    return command_problem(state, cluster.kubelets.profile._rules)
 
 
 def _scheduler_message(cluster: Engine, pod: Pod) -> str:

@@ -463,8 +463,8 @@ def _job_behavior(cluster: Engine, pod: Pod, job: str = "") -> Behaviour:
 
 def _template_mistake(cluster: Engine, pod: Pod, job: str = "") -> str:
     has_key = partial(cluster.kubelets.config.has_keys, pod.metadata.namespace)
-    behavior, version = _job_behavior(cluster, pod, job), cluster.kubelets.profile.version
-    return fatal_command(pod.spec, behavior, version, has_key)
+    behavior, rules = _job_behavior(cluster, pod, job), cluster.kubelets.profile._rules
+    return fatal_command(pod.spec, behavior, rules, has_key)
 
 
 # ---- CronJob
@@ -534,7 +534,7 @@ def _why_failing(cron_job: CronJob, runs: CronRuns, cluster: Engine) -> str:
         if is_scripted(container, behavior) or is_sidecar(container):
             continue
         exit_rule = exit_of if container in pod.spec.containers else init_exit_of
-        result = exit_rule(container, behavior, pod.spec, cluster.kubelets.profile.version)
+        result = exit_rule(container, behavior, pod.spec, cluster.kubelets.profile._rules)
         # Without a command, the image's entrypoint decides what the arguments mean.
         if container.extra.get("command") and result and result.code:
             return f"the command of container {container.name} exits with status {result.code}"

@@ -15,6 +15,7 @@ from kcm_lite.sim.kubelet.shell.commands import Result, interpret, script_of
 from kcm_lite.sim.kubelet.shell.expansion import expand_references, variables_of
 from kcm_lite.sim.kubelet.shell.mistakes import Verdict, is_builtin, is_command_line, verdict_of
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
+from kcm_lite.sim.nodes.rules import FormatRules
 
 SIDECAR_NAME = re.compile(
     r"(?:^|[^a-z])(?:proxy|sidecar|envoy|agent|exporter|collector|tunnel|daprd|fluentd?|filebeat|"
@@ -27,14 +28,16 @@ DEFAULTS = Behaviour()
 
 
 @by_identity
-def command_result(container: Container, job_index: str = "", version: int = 2) -> Result | None:
+def command_result(
+    container: Container, job_index: str = "", extended: bool = True
+) -> Result | None:
     """Return how a container's command ends, or None if that depends on the image."""
     if not (argv := _command_line(container)):
         return None
-    if not container.extra.get("command") and script_of(argv, version) is None:
-        version = 1  # an argument such as "env" or "ls" may be a subcommand of the entrypoint
+    if not container.extra.get("command") and script_of(argv, extended) is None:
+        extended = False  # an argument such as "env" or "ls" may be a subcommand of the entrypoint
     variables = variables_of(container, job_index)
-    return interpret(expand_references(argv, variables) or (), variables, version)
+    return interpret(expand_references(argv, variables) or (), variables, extended)
 
 
 @by_identity
@@ -56,11 +59,11 @@ def _command_verdict(container: Container, job_index: str) -> Verdict | None:
 
 
 def command_verdict(
-    container: Container, spec: PodSpec, version: int, job_index: str = ""
+    container: Container, spec: PodSpec, rules: FormatRules, job_index: str = ""
 ) -> Verdict | None:
     """Like `command_result`, but with the rules of a version of the scenario format."""
-    result = command_result(container, job_index, version)
-    if version == 1:
+    result = command_result(container, job_index, rules.extended_shell)
+    if not rules.command_mistakes:
         return result and Verdict(result)
     verdict = Verdict(result) if result else _command_verdict(container, job_index)
     shares = _shares_processes(spec)
@@ -126,34 +129,40 @@ def runs_own_command(container: Container, behaviour: Behaviour, spec: PodSpec) 
     return not is_scripted(container, behaviour)
 
 
-def exit_of(container: Container, behaviour: Behaviour, spec: PodSpec, version: int) -> Exit | None:
+def exit_of(
+    container: Container, behaviour: Behaviour, spec: PodSpec, rules: FormatRules
+) -> Exit | None:
     """Return how a regular container exits, or None if it keeps running."""
     if is_scripted(container, behaviour):
         end = behaviour.exits.get(container.name, behaviour.exit)
         if end and end._keeps_code:
-            own = _exit_of_command(container, behaviour, spec, version, end)
+            own = _exit_of_command(container, behaviour, spec, rules, end)
             return replace(end, code=own.code) if own else end
         return end
     is_endless = behaviour._endless_helpers and container.name in helpers(spec)
     default = None if is_endless else behaviour.default_exit
-    return _exit_of_command(container, behaviour, spec, version, default)
+    return _exit_of_command(container, behaviour, spec, rules, default)
 
 
 def init_exit_of(
-    container: Container, behaviour: Behaviour, spec: PodSpec, version: int
+    container: Container, behaviour: Behaviour, spec: PodSpec, rules: FormatRules
 ) -> Exit | None:
     """Return how an init container exits. By default, it succeeds unless it is a sidecar."""
     if container.name in behaviour.exits:
         return behaviour.exits[container.name]
     default = None if is_sidecar(container) else Exit(after=0.0)
-    return _exit_of_command(container, behaviour, spec, version, default)
+    return _exit_of_command(container, behaviour, spec, rules, default)
 
 
 def _exit_of_command(
-    container: Container, behaviour: Behaviour, spec: PodSpec, version: int, default: Exit | None
+    container: Container,
+    behaviour: Behaviour,
+    spec: PodSpec,
+    rules: FormatRules,
+    default: Exit | None,
 ) -> Exit | None:
-    if (verdict := command_verdict(container, spec, version, behaviour._job_index)) is None:
-        if default is None or version == 1:
+    if (verdict := command_verdict(container, spec, rules, behaviour._job_index)) is None:
+        if default is None or not rules.partial_scripts:
             return default
         if (assumed := script_result(container, default.after, behaviour._job_index)) is None:
             return default
@@ -169,14 +178,14 @@ def cannot_pull(container: Container, behaviour: Behaviour) -> bool:
 
 
 def ignores_sigterm(
-    container: Container, behaviour: Behaviour, spec: PodSpec, version: int
+    container: Container, behaviour: Behaviour, spec: PodSpec, rules: FormatRules
 ) -> bool:
     """Return whether a container keeps running until its command ends or it is killed.
 
     Linux discards a signal to process 1 unless that process has a handler. No command that we can
     interpret installs one, because a script with ``trap`` is unknown.
     """
-    if version == 1 or not container.extra.get("command") or _shares_processes(spec):
+    if not rules.ignores_sigterm or not container.extra.get("command") or _shares_processes(spec):
         return False
     if behaviour._sets_termination or behaviour.termination_grace != DEFAULTS.termination_grace:
         return False
@@ -186,7 +195,7 @@ def ignores_sigterm(
     hook = value_at(lifecycle, "preStop.exec.command")
     if hook and interpret(hook) is None:  # it may end the command in another way
         return False
-    is_known = command_verdict(container, spec, version, behaviour._job_index) is not None
+    is_known = command_verdict(container, spec, rules, behaviour._job_index) is not None
     return is_known and runs_own_command(container, behaviour, spec)
 
 
@@ -198,24 +207,24 @@ def stop_without_handler(end: Exit | None, elapsed: float, grace: float) -> Exit
 
 
 def stop_of(
-    containers: Iterable[Container], behaviour: Behaviour, grace: float, version: int
+    containers: Iterable[Container], behaviour: Behaviour, grace: float, rules: FormatRules
 ) -> Exit:
     """Return how long containers that handle SIGTERM take to stop, and their exit code.
 
     The time is at least that of the longest preStop hook and at most the grace period. In version 1
     of the scenario format, ``terminationGrace`` can exceed the grace period.
     """
-    hook = min(max((_pre_stop_seconds(c, version) for c in containers), default=0.0), grace)
-    if behaviour.termination_grace > grace and version > 1:
+    hook = min(max((_pre_stop_seconds(c, rules) for c in containers), default=0.0), grace)
+    if behaviour.termination_grace > grace and rules.grace_period_kills:
         return Exit(after=grace, code=KILLED)
     return Exit(after=max(hook, behaviour.termination_grace), code=behaviour.termination_exit_code)
 
 
-def _pre_stop_seconds(container: Container, version: int) -> float:
+def _pre_stop_seconds(container: Container, rules: FormatRules) -> float:
     hook = (container.extra.get("lifecycle") or {}).get("preStop")
     if not hook:
         return 0.0
-    result = interpret((hook.get("exec") or {}).get("command") or (), version=version)
+    result = interpret(value_at(hook, "exec.command") or (), extended=rules.extended_shell)
     return result.seconds if result else float((hook.get("sleep") or {}).get("seconds") or 0)
 
 

@@ -150,8 +150,9 @@ class Kubelets:
         self.mounts = Mounts(server, clock, machines, storage, self._on_volumes, reports=enabled)
         if binder is None:
             Driver(server, clock, machines, storage, watch + call)
+        self._rules = profile._rules
         self._environment = Environment(
-            clock, self.config, self.events.record, profile.version, self.mounts, storage.claims
+            clock, self.config, self.events.record, self._rules, self.mounts, storage.claims
         )
         self._start_plan: StartPlan | None = None  # the last one, which most pods can reuse
         self._blocked: dict[str, PodState] = {}  # by uid, waiting for a ConfigMap or Secret
@@ -196,7 +197,7 @@ class Kubelets:
                 elif state._exported_ready:
                     self._plan(now, "start", state)
                 else:
-                    if self.events.routine and self.profile.version > 1:
+                    if self.events.routine and self._rules.container_creating:
                         self._plan(now, "accept", state)
                     if not state.behaviour.never_start:
                         self._plan(now + state.behaviour.start_after, "start", state)
@@ -224,7 +225,7 @@ class Kubelets:
         if not self.enabled or machine is None:
             return False
         state.rejection = port_conflict(state)
-        if state.rejection is None and self.profile.version > 1 and is_new:
+        if state.rejection is None and self._rules.kubelet_admission and is_new:
             state.rejection = misfit(state, machine)
         return state.rejection is not None
 
@@ -269,7 +270,7 @@ class Kubelets:
                 return Exit(after=0.0, code=behaviour.termination_exit_code)
         elif state.started is not None:
             running = spec.containers
-        stop = stop_of(running, behaviour, grace, self.profile.version)
+        stop = stop_of(running, behaviour, grace, self._rules)
         if stop.after > grace > 0:
             self.hints[_IGNORES_GRACE] = None
         return stop
@@ -352,7 +353,7 @@ class Kubelets:
         """Return whether the kubelet admits a pod, and otherwise reject it."""
         pod = state.pod
         node = self.machines.by_name[pod.spec.node_name]
-        if self.profile.version > 1 and state.rejection is None:
+        if self._rules.kubelet_admission and state.rejection is None:
             state.rejection = rejection(pod, node.labels, self.allowed_sysctls)
         if state.rejection is None:
             return True
@@ -412,7 +413,7 @@ class Kubelets:
             return
         plan = self._start_plan
         if plan is None or not plan.is_for(spec, behaviour):
-            plan = self._start_plan = StartPlan.of(spec, behaviour, self.profile.version)
+            plan = self._start_plan = StartPlan.of(spec, behaviour, self._rules)
         meta = state.pod.metadata
         doubtful = plan.needs_admission or state.rejection or OS_LABEL in meta.labels
         if doubtful and not self._admit(state):
@@ -493,7 +494,7 @@ class Kubelets:
         if runtime.skipped_backoff:
             self.hints[_SKIPS_BACKOFF] = None
         if (code := runtime.exit_code) is not None:
-            if state.pod.spec.restart_policy == "Always" and self.profile.version == 1:
+            if state.pod.spec.restart_policy == "Always" and not self._rules.restarts_after_exit:
                 self.hints[_ENDS_POD] = None
             # Only sidecars can still be running.
             slow = self._slow_stop(state, due, state.pod.spec.termination_grace_period_seconds)
@@ -546,7 +547,7 @@ class Kubelets:
         self.mounts.forget(state.pod.metadata.uid)
 
     def _can_mount(self, pod: Pod) -> bool:
-        invalid = self.profile.version > 1 and setup_error(pod, self._environment.claims)
+        invalid = self._rules.start_checks and setup_error(pod, self._environment.claims)
         return not (invalid or self.mounts.obstacle(pod))
 
     def _on_volumes(self, uid: str) -> None:
@@ -571,7 +572,11 @@ class Kubelets:
 
     def _fails_readiness(self, pod: Pod, container: Container) -> bool:
         state = self.pods.get(pod.metadata.uid)
-        if state is None or self.profile.version == 1 or not probe_of(container, "readiness"):
+        if (
+            state is None
+            or not self._rules.readiness_events
+            or not probe_of(container, "readiness")
+        ):
             return False
         responds = state.behaviour.ready_after
         if startup_time(container, responds) == math.inf:  # the readiness probe never runs

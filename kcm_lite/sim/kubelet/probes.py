@@ -54,7 +54,7 @@ def ready_time(container: Container, responds: float, bare: float) -> float:
 def _healthy_from(probe: Probe, responds: float) -> float:
     """Return when a probe starts to succeed. A trivial command does not need the application."""
     # Probes have one set of rules, so that they keep their meaning in a scenario of version 1.
-    result = interpret((probe.get("exec") or {}).get("command") or (), version=1)
+    result = interpret((probe.get("exec") or {}).get("command") or (), extended=False)
     if result is None:
         return responds
     timeout = _number(probe, "timeoutSeconds", 1) or 1

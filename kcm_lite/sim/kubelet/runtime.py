@@ -54,6 +54,7 @@ from kcm_lite.sim.kubelet.startchecks import (
     start_error,
 )
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
+from kcm_lite.sim.nodes.rules import FormatRules
 from kcm_lite.sim.storage.mounts import Mounts
 
 INITIAL_BACKOFF, MAX_BACKOFF = 10.0, 300.0
@@ -86,14 +87,14 @@ class Environment(NamedTuple):
 
     Attributes:
         record: Records an event from its pod, reason, message, container and type.
-        version: The version of the scenario format.
+        rules: The rules of the profile's version.
         claims: The PVCs, by namespace and name.
     """
 
     clock: Clock
     config: ConfigSources
     record: Callable[[Pod, str, str, Container | None, str], None]
-    version: int
+    rules: FormatRules
     mounts: Mounts
     claims: Mapping[str, PersistentVolumeClaim]
 
@@ -217,7 +218,7 @@ class PodRuntime:
                 if obstacle.message:
                     self._record(None, "FailedMount", obstacle.message)
                 return
-            if self.env.version > 1 and (error := setup_error(self.pod, self.env.claims)):
+            if self.env.rules.start_checks and (error := setup_error(self.pod, self.env.claims)):
                 self._record(None, *error)
                 self.error = error[1]
                 return
@@ -436,7 +437,7 @@ class PodRuntime:
             self._start(run)
 
     def _start(self, run: ContainerRun) -> None:
-        run.defect = self._defect_of(run) if self.env.version > 1 else None
+        run.defect = self._defect_of(run) if self.env.rules.start_checks else None
         message = run.defect.message.replace(POD, _format_pod(self.pod)) if run.defect else ""
         if run.has(INVALID_IMAGE):
             self._wait(run, INVALID_IMAGE, message)
@@ -468,7 +469,7 @@ class PodRuntime:
 
     def _hook_seconds(self, run: ContainerRun) -> float:
         """Return how long a container's postStart hook runs. It cannot outlive the container."""
-        if self.env.version == 1 or (hook := post_start_result(run.spec)) is None:
+        if not self.env.rules.post_start_hooks or (hook := post_start_result(run.spec)) is None:
             return 0.0
         end = self._exit_of(run)
         return min(hook.seconds, end.after if end else inf)
@@ -540,7 +541,7 @@ class PodRuntime:
         if 0 < behaviour._exit_runs <= run.restarts:
             behaviour = replace(behaviour, exit=behaviour._later_exit)
         end = (init_exit_of if run.init else exit_of)(
-            run.spec, behaviour, self.pod.spec, self.env.version
+            run.spec, behaviour, self.pod.spec, self.env.rules
         )
         limited = behaviour.restarts >= (0 if self._is_version_1(run) else 1)
         if end is None or policy == "Never" or not limited or run.restarts < behaviour.restarts:
@@ -600,7 +601,7 @@ class PodRuntime:
         again = _restarts(self._exit_policy(run), run.exit.code)
         self.conditions = run.exit.pod_conditions
         if self._is_version_1(run) and self._policy(run) == "OnFailure":
-            scripted = exit_of(run.spec, self.behaviour, self.pod.spec, self.env.version)
+            scripted = exit_of(run.spec, self.behaviour, self.pod.spec, self.env.rules)
             self.skipped_backoff |= bool(scripted and scripted.code)
         if again and self._is_version_1(run):  # in place, without a delay or a last state
             run.restarts, run.ready, run.started = run.restarts + 1, False, False
@@ -659,14 +660,14 @@ class PodRuntime:
     # ---- helpers
 
     def _ignores_sigterm(self, run: ContainerRun) -> bool:
-        return ignores_sigterm(run.spec, self.behaviour, self.pod.spec, self.env.version)
+        return ignores_sigterm(run.spec, self.behaviour, self.pod.spec, self.env.rules)
 
     def _stop_of(self, run: ContainerRun, now: float, grace: float) -> Exit:
         """Return how a running container reacts to SIGTERM."""
         if self._ignores_sigterm(run):
             elapsed = now - run.since + self._hook_seconds(run)
             return stop_without_handler(self._exit_of(run), elapsed, grace)
-        return stop_of((run.spec,), self.behaviour, grace, self.env.version)
+        return stop_of((run.spec,), self.behaviour, grace, self.env.rules)
 
     def _policy(self, run: ContainerRun) -> str:
         """Return a container's restart policy. An init container is not restarted on success."""
@@ -681,7 +682,9 @@ class PodRuntime:
 
     def _is_version_1(self, run: ContainerRun) -> bool:
         """Return whether a container's exit has the meaning that it had in format version 1."""
-        return self.env.version == 1 and not run.init and is_scripted(run.spec, self.behaviour)
+        if self.env.rules.restarts_after_exit or run.init:
+            return False
+        return is_scripted(run.spec, self.behaviour)
 
     def _wait(self, run: ContainerRun, reason: str, message: str) -> None:
         if run.state.terminated:

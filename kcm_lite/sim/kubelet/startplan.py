@@ -16,6 +16,7 @@ from kcm_lite.sim.kubelet.containers import (
 )
 from kcm_lite.sim.kubelet.startchecks import defect_of, start_error, unsafe_sysctls
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
+from kcm_lite.sim.nodes.rules import FormatRules
 
 
 class StartPlan(NamedTuple):
@@ -36,21 +37,21 @@ class StartPlan(NamedTuple):
     ignores_sigterm: bool
 
     @classmethod
-    def of(cls, spec: PodSpec, behaviour: Behaviour, version: int) -> StartPlan:
+    def of(cls, spec: PodSpec, behaviour: Behaviour, rules: FormatRules) -> StartPlan:
         """Compute a pod's plan under a version of the scenario format."""
         first, *others = (
             (
                 _ready_time(c, behaviour),
-                exit_of(c, behaviour, spec, version),
-                ignores_sigterm(c, behaviour, spec, version),
+                exit_of(c, behaviour, spec, rules),
+                ignores_sigterm(c, behaviour, spec, rules),
             )
             for c in spec.containers
         )
         needs_runtime = (
             bool(spec.init_containers or behaviour.never_pull)
             or any(other != first for other in others)
-            or not all(_is_simple(c, spec, behaviour, version) for c in spec.containers)
-            or (version > 1 and _may_not_start(spec, behaviour))
+            or not all(_is_simple(c, spec, behaviour, rules) for c in spec.containers)
+            or (rules.start_checks and _may_not_start(spec, behaviour))
         )
         needs_admission = bool(spec.extra.get("os") or unsafe_sysctls(spec))
         return cls(spec, behaviour, needs_runtime, needs_admission, references(spec), *first)
@@ -85,7 +86,9 @@ def _ready_time(container: Container, behaviour: Behaviour) -> float:
     return probes.ready_time(container, behaviour.ready_after, behaviour.bare_ready_after)
 
 
-def _is_simple(container: Container, spec: PodSpec, behaviour: Behaviour, version: int) -> bool:
+def _is_simple(
+    container: Container, spec: PodSpec, behaviour: Behaviour, rules: FormatRules
+) -> bool:
     """Return whether a container counts as started immediately, and never waits to restart."""
     responds, policy = behaviour.ready_after, spec.restart_policy
     if (
@@ -94,10 +97,10 @@ def _is_simple(container: Container, spec: PodSpec, behaviour: Behaviour, versio
         or probes.startup_kill(container, responds)
     ):
         return False
-    end = exit_of(container, behaviour, spec, version)
+    end = exit_of(container, behaviour, spec, rules)
     if end is None or policy == "Never" or (policy == "OnFailure" and not end.code):
         return True
-    if version > 1 or not is_scripted(container, behaviour):
+    if rules.restarts_after_exit or not is_scripted(container, behaviour):
         return False
     # A restart in place does not cancel the transition to ready that the previous run planned.
     restarts = policy == "OnFailure" and behaviour.restarts

@@ -35,6 +35,7 @@ from kcm_lite.sim.input.check import (
     strings,
 )
 from kcm_lite.sim.manifests.reading import DEFAULT_VERSION, SCENARIO_VERSION
+from kcm_lite.sim.nodes.rules import FormatRules, rules_of
 
 EXIT_AFTER = "exit.after"  # the one range that is inside another key
 COMPLETION_INDEX = "batch.kubernetes.io/job-completion-index"
@@ -127,6 +128,10 @@ class Profile(Struct, frozen=True, kw_only=True):
     gap: float = 0.0
     version: int = DEFAULT_VERSION
 
+    @property
+    def _rules(self) -> FormatRules:
+        return rules_of(self.version)
+
 
 def behaviour_of(profile: Profile, pod: Pod, index: int, chance: Chance) -> Behaviour:
     """Return a pod's settings. ``index`` is its position in creation order, starting at 1."""
@@ -140,7 +145,8 @@ def behaviour_of(profile: Profile, pod: Pod, index: int, chance: Chance) -> Beha
         earlier_exit = out.exit
         out = _sample(replace(out, **override.changes), override.ranges, path, chance)
         if "exit" in override.changes:
-            runs = _failing_runs(override, pod, path, chance) if profile.version > 1 else 0
+            is_drawn_again = profile._rules.chance_per_restart
+            runs = _failing_runs(override, pod, path, chance) if is_drawn_again else 0
             out = replace(out, _exit_runs=runs, _later_exit=earlier_exit if runs else None)
     return out
 

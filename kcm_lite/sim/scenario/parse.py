@@ -75,6 +75,7 @@ from kcm_lite.sim.manifests.reading import (
 from kcm_lite.sim.nodes.heartbeats import INTERVAL
 from kcm_lite.sim.nodes.load import Load, check_load
 from kcm_lite.sim.nodes.profile import Profile, check_profile, snake
+from kcm_lite.sim.nodes.rules import rules_of
 from kcm_lite.sim.nodes.shape import PLAIN as PLAIN_NODE
 from kcm_lite.sim.nodes.shape import NodeShape, check_shape
 from kcm_lite.sim.scenario.expect import Expectation, check_expect
@@ -331,7 +332,8 @@ def _preset_limits(raw: Mapping[str, Any]) -> tuple[float, int]:
     """Return the QPS and the burst that apply unless ``managerFlags`` sets them."""
     batch = raw.get("batch", "default")
     if batch == "default":
-        return FAST if raw.get("version") == 1 else DEFAULT
+        rules = rules_of(raw.get("version", DEFAULT_VERSION))
+        return DEFAULT if rules.default_rate_limit else FAST
     return DEFAULT if batch == "qps" else FAST
 
 

@@ -60,12 +60,12 @@ def assumed_container(cluster: Engine, pod: Pod) -> str:
     if (state := cluster.kubelets.pods.get(pod.metadata.uid)) is None:
         return ""
     behaviour = state.behaviour
-    version = cluster.kubelets.profile.version
+    rules = cluster.kubelets.profile._rules
     for container in pod.spec.containers:
         if (
             not is_scripted(container, behaviour)
-            and not command_verdict(container, pod.spec, version, behaviour._job_index)
-            and exit_of(container, behaviour, pod.spec, version)
+            and not command_verdict(container, pod.spec, rules, behaviour._job_index)
+            and exit_of(container, behaviour, pod.spec, rules)
         ):
             return container.name
     return ""
@@ -88,12 +88,12 @@ def expired_durations(cluster: Engine, obj: Any) -> list[str]:
 
 
 def _assumption(cluster: Engine, spec: PodSpec, behaviour: Behaviour) -> str:
-    version = cluster.kubelets.profile.version
+    rules = cluster.kubelets.profile._rules
     for container in spec.containers:
         if (
             is_scripted(container, behaviour)
-            or exit_of(container, behaviour, spec, version)
-            or command_verdict(container, spec, version, behaviour._job_index)
+            or exit_of(container, behaviour, spec, rules)
+            or command_verdict(container, spec, rules, behaviour._job_index)
         ):
             continue
         if behaviour.default_exit:

@@ -18,6 +18,7 @@ from kcm_lite.sim.kubelet.probes import PROBES
 from kcm_lite.sim.kubelet.runtime import BACKOFF_RESET
 from kcm_lite.sim.kubelet.startchecks import POD, defect_of, rejection, setup_error, start_error
 from kcm_lite.sim.nodes.profile import Exit
+from kcm_lite.sim.nodes.rules import FormatRules
 from kcm_lite.sim.report.history import accepted_writes, is_owned_by
 from kcm_lite.sim.report.verdicts import verdict_of
 
@@ -50,7 +51,7 @@ def why_crashing(final: FinalState, pods: list[Pod]) -> str:
             continue
         if state.done and controller_of(pod) is not None:  # its owner can replace it
             continue
-        exits = list(_exits(state, final.cluster.kubelets.profile.version))
+        exits = list(_exits(state, final.cluster.kubelets.profile._rules))
         # A container that sleeps for a long time is meant to be restarted.
         only_sleeps = exits and all(not end.code and end.after >= BACKOFF_RESET for _, end in exits)
         if not only_sleeps and (restarts := _crash_loop(final, state)):
@@ -74,7 +75,7 @@ def why_never_starting(cluster: Engine, pod: Pod) -> str:
     if state._exported_ready is not None and is_ready(pod):  # a real kubelet has started it
         return ""
     rejected = state.rejection
-    if kubelets.profile.version == 1:
+    if not kubelets.profile._rules.start_checks:
         return ": ".join(rejected or ())
     if pod.status.phase == "Pending" and (node := cluster.machines.by_name.get(spec.node_name)):
         rejected = rejected or rejection(pod, node.labels, kubelets.allowed_sysctls)
@@ -89,16 +90,16 @@ def why_never_starting(cluster: Engine, pod: Pod) -> str:
     return ""
 
 
-def _exits(state: PodState, version: int) -> Iterator[tuple[Container, Exit]]:
+def _exits(state: PodState, rules: FormatRules) -> Iterator[tuple[Container, Exit]]:
     """Yield the containers that exit by themselves, apart from init containers that succeed."""
     spec, behaviour = state.pod.spec, state.behaviour
     for container in spec.init_containers:
-        end = init_exit_of(container, behaviour, spec, version)
+        end = init_exit_of(container, behaviour, spec, rules)
         is_initializing = state.pod.status.phase in ("Pending", "Failed")
         if end and (is_sidecar(container) or (end.code and is_initializing)):
             yield container, end
     for container in spec.containers:
-        if end := exit_of(container, behaviour, spec, version):
+        if end := exit_of(container, behaviour, spec, rules):
             yield container, end
 
 

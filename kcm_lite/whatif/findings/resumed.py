@@ -23,11 +23,11 @@ from kcm_lite.sim.manifests.exported import deployment_of
 from kcm_lite.sim.manifests.kinds import resource_named
 from kcm_lite.sim.manifests.reading import key_of
 from kcm_lite.sim.manifests.workloadkinds import LONG_RUNNING
+from kcm_lite.sim.nodes.rules import CURRENT_RULES
 from kcm_lite.sim.report.history import accepted_writes, is_owned_by
 from kcm_lite.sim.report.status import has_finished
 from kcm_lite.sim.report.timeline import name_of
 from kcm_lite.sim.report.verdicts import verdict_of
-from kcm_lite.sim.scenario.parse import VERSION
 from kcm_lite.sim.scenario.run import Run
 from kcm_lite.sim.snapshots.comparison import Exported, Remedies, exported_workloads
 from kcm_lite.sim.snapshots.pendingpods import rollout_of, why_unschedulable
@@ -79,7 +79,7 @@ def _assumed_success(run: Run, exported: Any, simulated: Any) -> str:
     if not isinstance(exported, Job) or has_finished(exported) or not has_finished(simulated):
         return ""
     spec = exported.spec.template.spec
-    is_known = all(command_verdict(container, spec, VERSION) for container in spec.containers)
+    is_known = all(command_verdict(c, spec, CURRENT_RULES) for c in spec.containers)
     if is_known or verdict_of(simulated) != "complete":
         return ""
     advice = _advice(run, simulated, "--fail", "exit")

@@ -12,6 +12,7 @@ from kcm_lite.apiserver.subresources import with_condition
 from kcm_lite.sim.kubelet import containers, kubelet, podstatus, runtime, startchecks, startplan
 from kcm_lite.sim.kubelet.startplan import StartPlan
 from kcm_lite.sim.nodes.profile import Exit
+from kcm_lite.sim.nodes.rules import CURRENT_RULES
 from kcm_lite.trace import ApiWrite
 from tests.support.manifests import manifest, pod_with
 from tests.support.trials import trials
@@ -185,10 +186,13 @@ def test_a_reused_plan_equals_a_new_one():
     for _ in range(5000):
         spec, field = rng.choice(specs), rng.choice(specs[0].__struct_fields__)
         other = replace(spec, **{field: getattr(rng.choice(specs), field)})
-        plan, behavior = StartPlan.of(spec, rng.choice(behaviors), 2), rng.choice(behaviors)
+        plan, behavior = (
+            StartPlan.of(spec, rng.choice(behaviors), CURRENT_RULES),
+            rng.choice(behaviors),
+        )
         if plan.is_for(other, behavior):
             reused += 1
-            assert plan[2:] == StartPlan.of(other, behavior, 2)[2:]
+            assert plan[2:] == StartPlan.of(other, behavior, CURRENT_RULES)[2:]
     assert reused > 100
 
 

@@ -101,7 +101,7 @@ def test_bash_agrees_about_the_options_of_its_command_line(options):
 )
 def test_version_1_keeps_its_rules(argv):
     assert interpret(argv).code
-    assert interpret(argv, version=1) is None
+    assert interpret(argv, extended=False) is None
 
 
 @pytest.mark.parametrize("start", ["sleep $((RANDOM % 5))", "set -Eeuo pipefail"])

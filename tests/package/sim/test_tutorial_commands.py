@@ -25,7 +25,7 @@ from tests.support.library import JOB, WEB, job, new_cluster, web, with_pod_spec
 )
 def test_printing_returns_immediately_except_in_version_1(script, result):
     assert interpret(["sh", "-c", script]) == result
-    assert interpret(["sh", "-c", script], version=1) is None
+    assert interpret(["sh", "-c", script], extended=False) is None
 
 
 @pytest.mark.parametrize(

@@ -2,8 +2,9 @@
 
 A command is trivial if it runs only ``true``, ``false``, ``exit``, ``sleep``, ``echo`` and
 ``test``. In a script, these can be joined by ``;``, ``&&``, ``||``, line breaks and ``if``.
-Version 2 of the scenario format adds ``!``, the commands and redirections in `printing`, and
-most of the `options`. A command of more than `MAX_LENGTH` characters is never trivial.
+With ``extended``, which version 1 of the scenario format lacks, so are ``!``, the commands and
+redirections in `printing`, and most of the `options`. A command of more than `MAX_LENGTH`
+characters is never trivial.
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ class Result(NamedTuple):
 
 
 def interpret(
-    argv: Sequence[str], variables: Variables | None = None, version: int = 2
+    argv: Sequence[str], variables: Variables | None = None, extended: bool = True
 ) -> Result | None:
     """Return the result of a command line, or None if it is not trivial.
 
@@ -53,20 +54,20 @@ def interpret(
     """
     if sum(map(len, argv)) + len(argv) > MAX_LENGTH:
         return None
-    if found := script_of(argv, version):
+    if found := script_of(argv, extended):
         known = None if variables is None else (*variables.items(), *_positional_parameters(argv))
-        result = _run(*found, known, version)
+        result = _run(*found, known, extended)
     else:
-        result = _simple(argv, 0, version)
+        result = _simple(argv, 0, extended)
     return Result(math.inf, 0) if result and result.seconds > LONGEST_SPAN else result
 
 
-def script_of(argv: Sequence[str], version: int = 2) -> tuple[str, bool] | None:
+def script_of(argv: Sequence[str], extended: bool = True) -> tuple[str, bool] | None:
     """Return the script of ``sh -c`` and whether ``-e`` is set, or None for another command."""
     if not argv or program_of(argv) not in SHELLS:
         return None
-    options, rest = read_options(argv[1:], FLAGS if version > 1 else SHELL_OPTIONS)
-    if version > 1 and rest[:1] == ["--"]:
+    options, rest = read_options(argv[1:], FLAGS if extended else SHELL_OPTIONS)
+    if extended and rest[:1] == ["--"]:
         del rest[0]
     if not rest or "c" not in options or options.keys() - KNOWN - {"c", "l"}:
         return None
@@ -82,10 +83,10 @@ def _positional_parameters(argv: Sequence[str]) -> list[tuple[str, str]]:
 
 @lru_cache(maxsize=128)  # every pod of a template has the same probes and hooks
 def _run(
-    script: str, errexit: bool, variables: tuple[tuple[str, str], ...] | None, version: int
+    script: str, errexit: bool, variables: tuple[tuple[str, str], ...] | None, extended: bool
 ) -> Result | None:
     environment = None if variables is None else dict(variables)
-    return Shell(environment, errexit=errexit, version=version).run(script)
+    return Shell(environment, errexit=errexit, extended=extended).run(script)
 
 
 def program_of(argv: Sequence[str]) -> str:
@@ -93,7 +94,7 @@ def program_of(argv: Sequence[str]) -> str:
     return re.sub(r"^(/usr)?/bin/", "", argv[0])
 
 
-def _simple(argv: Sequence[str], status: int, version: int) -> Result | None:
+def _simple(argv: Sequence[str], status: int, extended: bool) -> Result | None:
     """Interpret one command. ``status`` is the exit code of the previous one."""
     match [program_of(argv), *argv[1:]] if argv else []:
         case ["true" | ":" | "echo", *_]:
@@ -104,7 +105,7 @@ def _simple(argv: Sequence[str], status: int, version: int) -> Result | None:
             return Result(0.0, status)
         case ["exit", code] if re.fullmatch(r"[0-9]{1,9}", code):
             return Result(0.0, int(code) % 256)
-        case ["exit", code] if version > 1 and re.fullmatch(r"-[1-9][0-9]?", code):
+        case ["exit", code] if extended and re.fullmatch(r"-[1-9][0-9]?", code):
             return Result(0.0, int(code) % 256)  # other shells than bash fail with status 2
         case ["sleep", *intervals] if intervals:
             found = [m for text in intervals if (m := INTERVAL.fullmatch(text))]
@@ -113,7 +114,7 @@ def _simple(argv: Sequence[str], status: int, version: int) -> Result | None:
         case ["test", *operands] | ["[", *operands, "]"] | ["[[", *operands, "]]"]:
             if (holds := _test(operands)) is not None:
                 return Result(0.0, int(not holds))
-        case [program, *arguments] if version > 1 and only_prints(program, arguments):
+        case [program, *arguments] if extended and only_prints(program, arguments):
             return Result(0.0, 0)
     return None
 
@@ -143,21 +144,23 @@ class NotTrivial(Exception):
 class Shell:
     """Interprets one script. With ``errexit``, it stops at the first unhandled failure."""
 
-    def __init__(self, variables: Variables | None, *, errexit: bool, version: int = 2) -> None:
+    def __init__(
+        self, variables: Variables | None, *, errexit: bool, extended: bool = True
+    ) -> None:
         self._environment = dict(variables or {})
         self._variables = {name: v for name, v in self._environment.items() if PLAIN.fullmatch(v)}
-        self._checks_variables = variables is not None and version > 1
+        self._checks_variables = variables is not None and extended
         self._errexit = errexit
         self._nounset = False
         self._needs_variable = False
-        self._version = version
+        self._extended = extended
         self._seconds, self._status = 0.0, 0
 
     def run(self, text: str) -> Result | None:
         """Return a script's result, or None if it is not trivial."""
         if expanded_length(text, self._variables) > MAX_LENGTH:
             return None
-        if (script := parse(text, self._version)) is None:
+        if (script := parse(text, self._extended)) is None:
             return None
         try:
             with suppress(_Exited):
@@ -181,7 +184,7 @@ class Shell:
             tested = handled or (i + 1 < len(script) and script[i + 1][0] in ("&&", "||"))
             if isinstance(command, If):
                 self._if(command, handled=tested)
-            elif command[0] == "!" and self._version > 1:
+            elif command[0] == "!" and self._extended:
                 self._command(command[1:], handled=True)
                 self._status = int(not self._status)
             else:
@@ -210,11 +213,11 @@ class Shell:
         if argv[:1] == ["set"]:
             self._set(argv[1:])
             return
-        if self._version > 1 and argv == ["exec"]:
+        if self._extended and argv == ["exec"]:
             self._status = 0
             return
         argv = argv or [""]  # only empty variables
-        known = _simple(argv[1:] if argv[0] == "exec" else argv, self._status, self._version)
+        known = _simple(argv[1:] if argv[0] == "exec" else argv, self._status, self._extended)
         result = known if known and is_expanded else self.unknown(argv, handled=handled)
         self._seconds, self._status = self._seconds + result.seconds, result.code
         failed = self._errexit and self._status and not handled
@@ -223,7 +226,7 @@ class Shell:
 
     def _set(self, arguments: list[str]) -> None:
         """Apply the options of ``set``. With any other argument, it is also an unknown command."""
-        if self._version == 1 and not SHELL_OPTIONS.fullmatch(" ".join(arguments)):
+        if not self._extended and not SHELL_OPTIONS.fullmatch(" ".join(arguments)):
             raise NotTrivial
         options, rest = read_options(arguments)
         if options.get("n") or options.get("t"):
@@ -232,5 +235,5 @@ class Shell:
         self._errexit = options.get("e", self._errexit) and not may_clear
         self._nounset = options.get("u", self._nounset)
         self._status = 0
-        if self._version > 1 and (rest or options.keys() - KNOWN):
+        if self._extended and (rest or options.keys() - KNOWN):
             self._seconds += self.unknown([":"], handled=False).seconds

@@ -40,9 +40,9 @@ Script = list[tuple[str, list[str] | If]]
 """Each command with the operator before it. The words of a command are not expanded yet."""
 
 
-def parse(text: str, version: int = 2) -> Script | None:
+def parse(text: str, extended: bool = True) -> Script | None:
     """Return a script's commands, or None if it has any other syntax."""
-    pattern = VERSION_1_TOKEN if version == 1 else TOKEN
+    pattern = TOKEN if extended else VERSION_1_TOKEN
     tokens, position = deque[str](), 0
     while position < len(text):
         if (found := pattern.match(text, position)) is None:

@@ -26,7 +26,7 @@ EFFECT = "effect"
 
 def missing_effects(cluster: Cluster, scenario: Scenario) -> Iterator[Outcome]:
     """Yield a failure for each action whose object never existed, and each unfired fault."""
-    if scenario.expect and scenario.profile.version > 1:
+    if scenario.expect and scenario.profile._rules.requires_effects:
         yield from _actions_without_object(cluster, scenario)
         yield from _unfired_faults(cluster, scenario)
 
