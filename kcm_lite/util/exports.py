@@ -1,7 +1,7 @@
-"""Export a subpackage's documented names, and import each one on first use.
+"""Export a package's documented names, and import each one on first use.
 
-The list is the subpackage's ``__init__.pyi``, so Python, type checkers and the API reference all
-read the same one. Importing the names eagerly would load the whole subpackage and its optional
+The list is the package's ``__init__.pyi``, so Python, type checkers and the API reference all
+read the same one. Importing the names eagerly would load the whole package and its optional
 dependencies for a program that needs only one module.
 """
 
@@ -21,7 +21,7 @@ def lazy_exports(
     module = sys.modules[package]
     with open(os.path.join(module.__path__[0], "__init__.pyi"), encoding="utf-8") as stub:
         imports = re.findall(r"^from (\S+) import \(?\s*(\w+) as", stub.read(), re.MULTILINE)
-    sources = {name: source for source, name in imports}
+    sources = {name: source for source, name in imports if name not in submodules}
 
     def lookup(name: str) -> object:
         if name in submodules:
