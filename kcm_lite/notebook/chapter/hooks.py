@@ -55,6 +55,7 @@ class Listener(Protocol):
     workspace: Workspace
     place: Place
 
+    def notice(self, request: Request) -> None: ...
     def enter(self, request: Request) -> None: ...
     def enter_callback(self, place: Place) -> None: ...
     def leave(self, names_read: Iterable[str] = ()) -> None: ...
@@ -179,6 +180,8 @@ class Hooks(ast.NodeTransformer):
         self.request = Request(
             sent.get("cellId") or "", info.raw_cell, sent.get("deletedCells", ())
         )
+        if self.chapter:
+            self.chapter.notice(self.request)
         self._names_read = set()
         self._tables_modified = set()
         self._message, self._is_pending, self.is_running = message, True, True

@@ -132,6 +132,12 @@ class Chapter:
         self.page.revert()
         self._record_edits()
 
+    def notice(self, request: Request) -> None:
+        """Follow changes to new cells, because a cell such as ``download_work()`` skips `enter`."""
+        self.page.delete(set(request.deleted) - {request.cell_id})
+        if edit := self.page.plain.get(request.cell_id):
+            self.page.plain[request.cell_id] = replace(edit, source=request.source)
+
     def enter(self, request: Request) -> None:
         """Prepare for a plain cell, or apply an exported cell completely or not at all."""
         self.workspace.apply_changes()  # a callback or a thread may have made some

@@ -221,6 +221,23 @@ def test_saved_work_has_a_plain_cells_last_text_and_no_deleted_cell(tabs):
     assert "mine = 2" in text and "mine = 1" not in text and "secret" not in text
 
 
+def test_saving_work_notices_the_cells_that_were_just_deleted_or_overwritten(tabs):
+    editor = tabs.second
+    editor.run(deleted := editor.add("token = 'secret'"))
+    editor.run(reused := editor.add("password = 'secret'"))
+    editor.delete(deleted)
+    editor.run(editor.rewrite(reused, "from kcm_lite.notebook import *\ndownload_work()"))
+    work = transfer.read_work(tabs.folder / "dist/my-work.zip")
+    assert "secret" not in json.dumps(work.notebooks[2])
+
+
+def test_the_first_cell_notices_a_new_exported_cell_that_was_just_deleted(tabs):
+    tabs.first.run(new := tabs.first.add("#| export mini.pods\ndef extra():\n    return 100"))
+    tabs.first.delete(new)
+    assert tabs.first.run("setup-1") == ""
+    assert tabs.second.evaluate("print(extra())") == "0\n"
+
+
 def test_the_first_cell_names_an_edit_that_ran_before_it(tmp_path):
     with started_kernel() as new:
         editor = Editor(new, "JupyterLab", tmp_path, BOOK, 1)
