@@ -39,6 +39,7 @@ class Request(NamedTuple):
     cell_id: str
     source: str
     deleted: Sequence[str]
+    is_in_history: bool
 
 
 class Place(NamedTuple):
@@ -178,7 +179,7 @@ class Hooks(ast.NodeTransformer):
             return
         sent = self.metadata()
         self.request = Request(
-            sent.get("cellId") or "", info.raw_cell, sent.get("deletedCells", ())
+            sent.get("cellId") or "", info.raw_cell, sent.get("deletedCells", ()), info.store_history
         )
         if self.chapter:
             self.chapter.notice(self.request)

@@ -147,6 +147,8 @@ class Chapter:
         before = self.page.cells, self.page.position, dict(self.workspace.experiments)
         try:
             cell, assumption = self.page.run(request.cell_id, request.source)
+            if not request.is_in_history:  # the front end's own code, such as a variable viewer's
+                self.page.plain.pop(request.source, None)
             check_directives(cell)
             # The cell that a warning is about repeats it.
             self._warned -= set(missing_lines(self.page.saved.reading.edition, [cell]))

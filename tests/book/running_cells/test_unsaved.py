@@ -238,6 +238,13 @@ def test_the_first_cell_notices_a_new_exported_cell_that_was_just_deleted(tabs):
     assert tabs.second.evaluate("print(extra())") == "0\n"
 
 
+def test_saved_work_lacks_the_code_that_a_front_end_runs_for_itself(kernels, tmp_path):
+    tabs = Tabs(kernels, tmp_path, "VS Code")
+    content = {"code": "viewer = 1", "silent": False, "store_history": False}
+    tabs.first.kernel.output(tabs.first.kernel.send("execute_request", content))
+    assert "viewer" not in tabs.saved_work()[1]["my-work/1_startup.ipynb"]
+
+
 def test_the_first_cell_names_an_edit_that_ran_before_it(tmp_path):
     with started_kernel() as new:
         editor = Editor(new, "JupyterLab", tmp_path, BOOK, 1)
