@@ -121,6 +121,8 @@ def _with_cells(notebook: Notebook, cells: Sequence[Cell]) -> Json:
     by_id = {cell.id: entry for cell, entry in zip(notebook.cells, code, strict=True)}
     for edit in unsaved.edits_in(cells, notebook):
         if edit.id not in by_id:
+            # A Markdown cell keeps its ID when the reader turns it into code.
+            entries[:] = [entry for entry in entries if entry.get("id") != edit.id]
             by_id[edit.id] = {"cell_type": "code", "metadata": {}}
             if notebook.reading.ids:  # earlier formats do not allow IDs
                 by_id[edit.id]["id"] = edit.id

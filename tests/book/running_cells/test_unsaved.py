@@ -245,6 +245,15 @@ def test_saved_work_lacks_the_code_that_a_front_end_runs_for_itself(kernels, tmp
     assert "viewer" not in tabs.saved_work()[1]["my-work/1_startup.ipynb"]
 
 
+def test_saved_work_has_a_cell_once_after_it_has_become_code(tabs):
+    notebook = json.loads(tabs.first.path.read_text())
+    notebook["cells"].append({"cell_type": "markdown", "id": "note", "source": "", "metadata": {}})
+    tabs.first.path.write_text(json.dumps(notebook))
+    tabs.first.kernel.output(tabs.first.kernel.start("mine = 1", {"cellId": "note"}))
+    cells = json.loads(tabs.saved_work()[1]["my-work/1_startup.ipynb"])["cells"]
+    assert [cell["source"] for cell in cells if cell["id"] == "note"] == [["mine = 1"]]
+
+
 def test_the_first_cell_names_an_edit_that_ran_before_it(tmp_path):
     with started_kernel() as new:
         editor = Editor(new, "JupyterLab", tmp_path, BOOK, 1)
