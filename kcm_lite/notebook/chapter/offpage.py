@@ -7,6 +7,7 @@ For example, they run ``BACKOFF_BASE = 1``, and then reload the notebook from di
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from functools import partial
 
 from kcm_lite.notebook import places
 from kcm_lite.notebook.chapter import unsaved
@@ -30,8 +31,11 @@ def announce_unsaved(folder: Folder, page: Page, chapters: Sequence[int]) -> Non
 
 def drop_unsaved(folder: Folder, page: Page | None) -> None:
     """Make all kernels of a folder use its saved notebooks again, and say what has changed."""
+    if not (page or any(map(folder.has, CHAPTERS))):
+        raise FileNotFoundError(f"{folder.path} has no chapter; call this beside your notebooks")
     names = [f"  {cell.filename}" for cell in folder.unsaved_cells(page, CHAPTERS)]
-    report = places.named("\n".join(["Dropped these edits. To use one again, run it:", *names]))
+    report = "\n".join(["Dropped these edits. To use one again, run it:", *names])
+    report = places.named(report, partial(folder.find_cell, page=page))
     for chapter in CHAPTERS:
         unsaved.drop(folder.path, chapter, folder.file_of(chapter))
     print(report if names else f"The notebooks in {folder.path} use only their saved cells now.")

@@ -14,7 +14,7 @@ import pytest
 
 from kcm_book.execution.as_reader import execute, printed
 from kcm_lite import cli
-from kcm_lite.notebook import download_project, download_work
+from kcm_lite.notebook import download_project, download_work, drop_unsaved_edits
 from kcm_lite.notebook.chapter import kernel
 from kcm_lite.notebook.downloads import library
 from kcm_lite.notebook.grading.work import StudentFolder
@@ -252,6 +252,18 @@ def test_saved_work_has_a_cell_once_after_it_has_become_code(tabs):
     tabs.first.kernel.output(tabs.first.kernel.start("mine = 1", {"cellId": "note"}))
     cells = json.loads(tabs.saved_work()[1]["my-work/1_startup.ipynb"])["cells"]
     assert [cell["source"] for cell in cells if cell["id"] == "note"] == [["mine = 1"]]
+
+
+def test_a_script_drops_edits_only_in_the_folder_of_the_notebooks(tabs, monkeypatch, capsys):
+    tabs.change(7)
+    monkeypatch.setattr(kernel, "opened", None)
+    monkeypatch.chdir(tabs.folder / ".unsaved-edits")
+    with pytest.raises(FileNotFoundError, match="has no chapter"):
+        drop_unsaved_edits()
+    monkeypatch.chdir(tabs.folder)
+    drop_unsaved_edits()
+    assert "<chapter 1, cell with batch, extra>" in capsys.readouterr().out
+    assert tabs.second.run("sum") == "20\n"
 
 
 def test_the_first_cell_names_an_edit_that_ran_before_it(tmp_path):
