@@ -6,11 +6,11 @@ from typing import NamedTuple
 
 import pytest
 
+from kcm_book.browser.examples import prerequisites
 from kcm_lite.notebook import Control, Plot, explore
 from kcm_lite.notebook.chapter import figures
 from kcm_lite.workbook.cells import read_cells
 from kcm_lite.workbook.edits import header
-from kcm_lite.workbook.examples import prerequisites
 from tests.book.running_cells.front_end import Editor
 from tests.book.running_cells.on_site import run
 

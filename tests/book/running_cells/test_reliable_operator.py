@@ -6,9 +6,9 @@ import zipfile
 
 import pytest
 
+from kcm_book.browser.examples import shared_names
 from kcm_book.releases import archive
 from kcm_lite.workbook.cells import NOTEBOOKS, code_of, read_cells
-from kcm_lite.workbook.examples import shared_names
 from tests.book.running_cells.on_site import run
 from tests.support.trials import chosen
 

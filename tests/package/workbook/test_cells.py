@@ -1,13 +1,11 @@
 """Reading cells, assembling them into modules, and applying a reader's edits."""
 
-import ast
 import re
 
 import pytest
 
 from kcm_lite.workbook.cells import Cell, CellError, read_cells
 from kcm_lite.workbook.edits import edited_cells, lost_edits, with_drafts
-from kcm_lite.workbook.examples import prerequisites
 from kcm_lite.workbook.modules import assemble
 from tests.book.running_cells.support import BOOK, exported, save
 
@@ -95,26 +93,6 @@ def test_an_edit_is_not_lost_if_only_the_final_version_repeats_it():
     book = [exported("a", FIRST), exported("b", SECOND), exported("c", f"{SECOND} + 1")]
     drafts = {"a": FIRST.replace("20", "50"), "c": f"{SECOND} + 1".replace("20", "50")}
     assert lost_edits(book, with_drafts(book, drafts)) == []
-
-
-EXAMPLES = [
-    Cell(1, "other-chapter", "SIZE = 0"),
-    Cell(2, "rig", "import os, sys\nimport ssl\ndef rig(): return os, SIZE\nresult = rig()"),
-    Cell(2, "size", "SIZE = 3\nUNUSED = rig()"),
-    Cell(2, "exercise", "def answer(): ..."),
-    Cell(2, "example", "rig(), result"),
-]
-
-
-def test_an_example_gets_the_definitions_that_it_needs_and_no_variables():
-    needed = [ast.unparse(node) for _, node in prerequisites(EXAMPLES, EXAMPLES, 4)]
-    assert needed == ["import os, sys", "def rig():\n    return (os, SIZE)", "SIZE = 3"]
-
-
-def test_a_broken_example_blocks_only_the_examples_that_need_it():
-    assert len(prerequisites(EXAMPLES, with_drafts(EXAMPLES, {"exercise": "def ("}), 4)) == 3
-    with pytest.raises(SyntaxError, match="cell size"):
-        prerequisites(EXAMPLES, with_drafts(EXAMPLES, {"size": "SIZE = ("}), 4)
 
 
 def test_the_notebook_package_has_every_name_that_the_chapters_import():

@@ -23,9 +23,9 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 
 from kcm_book.browser.effects import Effects, inputs, root
+from kcm_book.browser.examples import is_shared, prerequisites
 from kcm_lite.notebook.package.uses import tables_modified
 from kcm_lite.workbook.cells import Cell
-from kcm_lite.workbook.examples import is_shared, prerequisites
 from kcm_lite.workbook.modules import Definition, Import, defined_names
 
 

@@ -14,13 +14,13 @@ from dataclasses import replace
 from functools import cache
 from types import CodeType
 
+from kcm_book.browser.examples import prerequisites
 from kcm_book.page_lists import ROOT
 from kcm_book.pages.part_one import is_runnable
 from kcm_book.style.book import tree_of
 from kcm_lite.notebook.live.source import undefined_globals
 from kcm_lite.notebook.package.loading import HTTP_SIDE
 from kcm_lite.workbook.cells import Cell
-from kcm_lite.workbook.examples import prerequisites
 from kcm_lite.workbook.modules import Definition, Import, defined_names
 
 IN_BROWSER = {*sys.stdlib_module_names, "kcm_lite", "msgspec", "my_manager", "yaml"}
