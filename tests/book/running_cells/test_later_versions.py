@@ -8,6 +8,7 @@ from dataclasses import replace
 
 import pytest
 
+from kcm_book.pages.marks import replaced_text
 from kcm_lite.notebook.chapter import pasting
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.downloads import library
@@ -16,7 +17,6 @@ from kcm_lite.notebook.updates import trial
 from kcm_lite.workbook.cells import FOLDER, book_notebook, read_cells
 from kcm_lite.workbook.edits import header, lost_edits, replacements, with_drafts
 from kcm_lite.workbook.later_versions import repeat
-from kcm_lite.workbook.marks import replaced_text
 from kcm_lite.workbook.modules import assemble
 from tests.book.running_cells.answers import book_answer
 from tests.book.running_cells.on_site import run

@@ -22,9 +22,9 @@ from sphinx.util import logging
 
 from kcm_book.export.rich_outputs import IMAGES, MARKUP, SVG, TABLE
 from kcm_book.pages import folding, part_one
+from kcm_book.pages.marks import replaced_text
 from kcm_lite.workbook.cells import Cell, tags_of
 from kcm_lite.workbook.edits import header, replacements
-from kcm_lite.workbook.marks import replaced_text
 
 logger = logging.getLogger(__name__)
 

@@ -14,10 +14,10 @@ from sphinx.transforms.post_transforms import SphinxPostTransform
 
 from kcm_book.pages import cell_names, checks
 from kcm_book.pages.cells import data_html
+from kcm_book.pages.marks import replaced_text
 from kcm_lite.workbook.cells import BOOK_VERSION, NOTEBOOKS, Cell, read_cells
 from kcm_lite.workbook.editions import edition_id
 from kcm_lite.workbook.edits import header, replacements
-from kcm_lite.workbook.marks import replaced_text
 from kcm_lite.workbook.modules import Statement
 from kcm_lite.workbook.starters import functions_to_replace
 
