@@ -233,17 +233,6 @@ class Scheduler:
         why = unavailable(len(nodes), found, NOT_HELPFUL)
         return Diagnosis(summary, reasons, f"{prefix} {why}")
 
-    def obstacles(self, pod: Pod) -> dict[str, FilterFailure | None]:
-        """Return the reasons why a pod does not fit each node, by node name."""
-        demands = demands_of(pod.spec)
-        self.occupancy.refresh()
-        return {
-            machine.name: first_failure(self.occupancy, machine, pod, demands)
-            if demands.names is None or machine.name in demands.names
-            else FilterFailure((NOT_NAMED,), True)
-            for machine in self.machines.by_name.values()
-        }
-
     def _cached(self, pod: Pod) -> Diagnosis | None:
         """Return the cached diagnosis for an equivalent pod, if it is still valid."""
         state = self.machines.version, self.occupancy.state

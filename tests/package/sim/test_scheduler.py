@@ -14,6 +14,8 @@ from kcm_lite.api.codec.serial import decode
 from kcm_lite.api.core import Event, Node, Pod
 from kcm_lite.api.meta import replace
 from kcm_lite.sim.cluster import Cluster
+from kcm_lite.sim.scheduler.filters import NOT_NAMED, FilterFailure, first_failure
+from kcm_lite.sim.scheduler.podinfo import demands_of
 from tests.support.library import cluster_after
 from tests.support.workloads import condition_reasons
 
@@ -58,9 +60,21 @@ def zones() -> list[Node]:
     return [node(name, labels) for name, labels in ZONES.items()]
 
 
+def obstacles(made: Cluster, new: Pod) -> dict[str, FilterFailure | None]:
+    """Return the reasons why a pod does not fit each node, by node name."""
+    demands, occupancy = demands_of(new.spec), made.kubelets.scheduler.occupancy
+    occupancy.refresh()
+    return {
+        machine.name: first_failure(occupancy, machine, new, demands)
+        if demands.names is None or machine.name in demands.names
+        else FilterFailure((NOT_NAMED,), True)
+        for machine in made.machines.by_name.values()
+    }
+
+
 def fit(made: Cluster, new: Pod) -> str:
     """Return the names of the nodes that a pod fits on."""
-    found = made.kubelets.scheduler.obstacles(new)
+    found = obstacles(made, new)
     return " ".join(name for name, obstacle in found.items() if obstacle is None)
 
 
@@ -145,7 +159,7 @@ def test_which_nodes_are_domains_by_taints(policy: str, fits: str) -> None:
 
 def test_a_node_without_the_label_is_no_domain() -> None:
     made = cluster([node("a", {"zone": "1"}), node("b"), node("x", {"zone": "2"})], on("abbx"))
-    found = made.kubelets.scheduler.obstacles(pod(topologySpreadConstraints=[spread()]))
+    found = obstacles(made, pod(topologySpreadConstraints=[spread()]))
     assert found["a"] is None and found["x"] is None
     assert found["b"] is not None and found["b"].final
     assert found["b"].reasons == (
@@ -230,7 +244,7 @@ def test_a_node_has_so_much(
     there: list[str], new: dict[str, str], reasons: tuple[str, ...]
 ) -> None:
     pods = [pod(f"p{i}", "a", container=asking(cpu=cpu)) for i, cpu in enumerate(there)]
-    found = cluster([node("a")], pods).kubelets.scheduler.obstacles(pod(container=asking(**new)))
+    found = obstacles(cluster([node("a")], pods), pod(container=asking(**new)))
     assert (found["a"].reasons if found["a"] else ()) == reasons
 
 
