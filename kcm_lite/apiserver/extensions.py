@@ -170,20 +170,6 @@ class Extensions:
 
     # ---- deletion
 
-    def delete(self, request: Request) -> Object:
-        """Mark a CRD for deletion.
-
-        Its custom resources are then deleted asynchronously, followed by the CRD itself.
-        """
-        return self.server.delete(
-            DEFINITIONS.type,
-            "",
-            request.name,
-            request.options,
-            agent=request.agent,
-            dry_run=request.dry_run,
-        )
-
     def _clean_up(self, name: str) -> None:
         """Delete a terminating CRD's custom resources, and then remove its finalizer."""
         obj = self._definitions().get(name)

@@ -69,7 +69,8 @@ async def served(server: APIServer | None = None) -> AsyncIterator[Wire]:
     """Serve an API server without controllers, or one that is there already."""
     clock = VirtualClock(datetime.now(UTC).replace(microsecond=0))
     server = server or APIServer(clock)
-    live = Live(clock, FaultyWire(server, clock, latency=NO_LATENCY), Extensions(server))
+    Extensions(server)  # it subscribes to the CRDs
+    live = Live(clock, FaultyWire(server, clock, latency=NO_LATENCY))
     async with _listening(live) as wire:
         yield wire
 

@@ -20,7 +20,6 @@ from kcm_lite.api.errors import InternalError, StatusError
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver.auth.writes import AUTHORIZATION
-from kcm_lite.apiserver.extensions import Extensions
 from kcm_lite.apiserver.plugins.chain import enable
 from kcm_lite.apiserver.requests.external import STRICT_EVENTS, isolate_watchers, limit_pods
 from kcm_lite.apiserver.server import APIServer
@@ -81,13 +80,11 @@ class Live:
         self,
         clock: VirtualClock,
         wire: FaultyWire,
-        extensions: Extensions,
         *,
         speed: float = 1.0,
         skipped: SkippedChecks | None = None,
     ) -> None:
         self.clock, self.wire, self.speed = clock, wire, speed
-        self.extensions = extensions
         self.pacer = Pacer(clock.time())
         self.unsent = 0
         self.crashed: BaseException | None = None
@@ -212,7 +209,7 @@ class GuardedLive(Live):
         self, cluster: Cluster, speed: float, skipped: SkippedChecks | None = None
     ) -> None:
         wire = cluster.transport.another(NO_LATENCY)
-        super().__init__(cluster.clock, wire, cluster.extensions, speed=speed, skipped=skipped)
+        super().__init__(cluster.clock, wire, speed=speed, skipped=skipped)
         self._manager, self._restart_pending = cluster.manager, False
         cluster.transport._runner = self.runner.run
         limit_pods(cluster.server, MAX_PODS)
