@@ -14,11 +14,8 @@ from kcm_lite.api.errors import Forbidden, NotFound
 from kcm_lite.api.meta import ObjectMeta, replace
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache
-from kcm_lite.client.workqueue import RateLimitingQueue
-from kcm_lite.clock import Clock
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Idle, Run
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
-from kcm_lite.trace import Trace
 
 AGENT, QUEUE = "root-ca-cert-publisher", "root_ca_cert_publisher"
 NAME, KEY = "kube-root-ca.crt", "ca.crt"
@@ -42,10 +39,7 @@ class RootCAPublisher:
     client: Client
     namespaces: Cache[Namespace]
     config_maps: Cache[ConfigMap]
-    queue: RateLimitingQueue[str]
-    clock: Clock
     certificate: str
-    trace: Trace | None = None
 
 
 async def sync_namespace(publisher: RootCAPublisher, name: str) -> None:
@@ -85,8 +79,6 @@ def build(context: ControllerContext) -> Run:
         lambda cm: cm.metadata.namespace if cm.metadata.name == NAME else None,
         on=("update", "delete"),
     )
-    publisher = RootCAPublisher(
-        loop.client, namespaces, config_maps, loop.queue, loop.clock, certificate, loop.trace
-    )
+    publisher = RootCAPublisher(loop.client, namespaces, config_maps, certificate)
     loop.add_workers(partial(sync_namespace, publisher))
     return loop.run

@@ -14,11 +14,8 @@ from kcm_lite.api.meta import ObjectMeta
 from kcm_lite.api.services import ServiceAccount
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache
-from kcm_lite.client.workqueue import RateLimitingQueue
-from kcm_lite.clock import Clock
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 from kcm_lite.reconcile.podcontrol import is_namespace_terminating
-from kcm_lite.trace import Trace
 
 AGENT, QUEUE = "service-account-controller", "serviceaccount"
 DEFAULT = "default"
@@ -31,9 +28,6 @@ class ServiceAccountController:
     client: Client
     namespaces: Cache[Namespace]
     accounts: Cache[ServiceAccount]
-    queue: RateLimitingQueue[str]
-    clock: Clock
-    trace: Trace | None = None
 
 
 async def sync_namespace(sc: ServiceAccountController, name: str) -> None:
@@ -57,8 +51,6 @@ def build(context: ControllerContext) -> Run:
     loop = ControlLoop(context, AGENT, queue=QUEUE)
     namespaces = loop.reconciles(Namespace, on=("add", "update"))
     accounts = loop.watches(ServiceAccount, lambda sa: sa.metadata.namespace, on=("delete",))
-    sc = ServiceAccountController(
-        loop.client, namespaces, accounts, loop.queue, loop.clock, loop.trace
-    )
+    sc = ServiceAccountController(loop.client, namespaces, accounts)
     loop.add_workers(partial(sync_namespace, sc))
     return loop.run

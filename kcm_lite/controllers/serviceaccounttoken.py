@@ -19,10 +19,7 @@ from kcm_lite.api.services import ServiceAccount
 from kcm_lite.client.cache import NAMESPACE_INDEX, Tombstone, last_state
 from kcm_lite.client.clientset import Client
 from kcm_lite.client.informer import Cache
-from kcm_lite.client.workqueue import RateLimitingQueue
-from kcm_lite.clock import Clock
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Idle, Run, Sign
-from kcm_lite.trace import Trace
 
 AGENT, QUEUE = "tokens-controller", "serviceaccount_tokens_service"
 TYPE = "kubernetes.io/service-account-token"
@@ -37,7 +34,6 @@ class TokenController:
 
     Attributes:
         secrets: The cache of all Secrets. Only token Secrets are modified.
-        queue: The work queue, with keys of the form ``namespace/account/secret``.
         sign: Creates a signed token from its claims.
         root_ca: The API server's CA bundle, which may be empty.
     """
@@ -45,11 +41,8 @@ class TokenController:
     client: Client
     secrets: Cache[Object]
     accounts: Cache[ServiceAccount]
-    queue: RateLimitingQueue[str]
-    clock: Clock
     sign: Sign
     root_ca: bytes = b""
-    trace: Trace | None = None
 
 
 async def sync_token(tc: TokenController, key: str) -> None:
@@ -161,9 +154,7 @@ def _build(context: ControllerContext, secret: type[Object], sign: Sign) -> Run:
         lambda obj, initial: on_secret(obj), lambda old, new: on_secret(new), on_secret
     )
     accounts.add_event_handler(on_update=on_account, on_delete=on_account_deleted)
-    tc = TokenController(
-        loop.client, secrets, accounts, loop.queue, loop.clock, sign, context.root_ca(), loop.trace
-    )
+    tc = TokenController(loop.client, secrets, accounts, sign, context.root_ca())
     workers = context.setting("concurrent-serviceaccount-token-syncs", 5)
     loop.add_workers(partial(sync_token, tc), workers)
     return loop.run
