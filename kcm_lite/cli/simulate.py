@@ -148,7 +148,7 @@ class Meter:
     """Shows how much of the simulated time has passed."""
 
     def __init__(self, until: float, err: TextIO) -> None:
-        self.until, self.err = until, err
+        self.until = until
         self._line = ProgressLine(err)
 
     def __call__(self, t: float) -> None:

@@ -23,13 +23,6 @@ def _to_plotly(figure: Figure) -> go.Figure:
     return go.Figure(figure["data"], {**figure["layout"], "template": "none"})
 
 
-def layout(figure: go.Figure, end: float, *, height: int, narrow: int, title: str) -> go.Figure:
-    """Set a figure's axes, margins and legend."""
-    panels = max(1, sum(1 for _ in figure.select_yaxes()))
-    settings = figures.laid_out(end, height=height, narrow=narrow, title=title, panels=panels)
-    return figure.update_layout(settings, template="none")
-
-
 def lives(spans: pd.DataFrame, end: float) -> go.Figure:
     """Plot `frames.pod_states` as a timeline with one bar per pod."""
     return _to_plotly(figures.lives(_rows(spans), end))

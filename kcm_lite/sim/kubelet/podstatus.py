@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection
 from datetime import datetime
-from types import MappingProxyType
-from typing import Any
 
 import msgspec
 
@@ -35,9 +33,6 @@ OWN_CONDITIONS = (
     "ContainersReady",
     "PodScheduled",
 )
-
-
-NONE: Mapping[str, Any] = MappingProxyType({})
 
 
 class PodState(msgspec.Struct, eq=False):

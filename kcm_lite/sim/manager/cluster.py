@@ -13,8 +13,6 @@ from kcm_lite.client.metrics import Registry
 from kcm_lite.manager.config import CompletedConfig
 from kcm_lite.manager.featuregates import text_of
 from kcm_lite.manager.leading import Manager, start
-from kcm_lite.manager.process import debug_handlers
-from kcm_lite.reconcile.loop import DebugHandler
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults.process import Process
 from kcm_lite.sim.scenario.parse import Scenario
@@ -102,10 +100,6 @@ class ManagedCluster(Cluster):
     def _built(self, name: str) -> None:
         self.storage.controllers.add(name)
         self._on_built(name)
-
-    def debug_handlers(self) -> dict[str, DebugHandler]:
-        """Return the debug handlers of the running controllers, by name."""
-        return debug_handlers(self.candidate)
 
     def tasks(self) -> list[asyncio.Task[Any]]:
         """Return the tasks of the managers, the oldest first."""

@@ -90,7 +90,6 @@ class Expectation(msgspec.Struct, frozen=True):
     look: Callable[[Any], Any]
     test: Test
     compares: bool = False
-    _node: str = ""  # the node that a pods filter names
     _secret: bool = False  # whether the field can hold a Secret's values
     _terms: Mapping[str, Any] = {}  # the validated keys, for the notes about missing evidence
 
@@ -169,11 +168,10 @@ def _entry(value: Any, path: str, problems: list[Problem], *, namespace: str) ->
         return None
     shown = {k: mask(v) if secret and k in COMPARISONS else v for k, v in value.items()}
     text = ", ".join(f"{k}: {_inline(v)}" for k, v in shown.items())
-    node = raw.get("pods", {}).get("node", "")
     if involved := raw.get("event", {}).get("object"):
         raw["event"] |= {"object": object_key(involved, path, problems, namespace)}
     return Expectation(
-        path, text, mode, start, end, subject, key, extract, test, "path" in raw, node, secret, raw
+        path, text, mode, start, end, subject, key, extract, test, "path" in raw, secret, raw
     )
 
 
