@@ -43,9 +43,9 @@ def unknown(value: Any, schema: Schema, at: str = "") -> Iterator[str]:
     yield from (*own, *sorted(pruner.dropped), *sorted(embedded))
 
 
-def pruned(value: Any, schema: Schema, *, root: bool = True) -> Any:
+def pruned(value: Any, schema: Schema) -> Any:
     """Return the value with undeclared fields pruned."""
-    return _Pruner().prune(value, schema, "", resource=root)
+    return _Pruner().prune(value, schema, "", resource=True)
 
 
 class _Pruner:

@@ -54,14 +54,10 @@ def tolerated(
     return any(tolerates(t, taint, comparisons=comparisons) for t in tolerations)
 
 
-def untolerated(
-    taints: Iterable[Taint], tolerations: Iterable[Toleration], *, comparisons: bool = False
-) -> Taint | None:
+def untolerated(taints: Iterable[Taint], tolerations: Iterable[Toleration]) -> Taint | None:
     """Return the first untolerated taint that blocks scheduling, or None."""
     for taint in taints:
-        if taint.effect in HARD_EFFECTS and not tolerated(
-            taint, tolerations, comparisons=comparisons
-        ):
+        if taint.effect in HARD_EFFECTS and not tolerated(taint, tolerations):
             return taint
     return None
 

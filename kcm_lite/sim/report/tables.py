@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any
 
 from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import Resource
@@ -47,12 +46,7 @@ class Table:
 
 
 def table(
-    resource: Resource,
-    objects: Iterable[Object],
-    now: datetime,
-    *,
-    wide: bool = False,
-    printer_columns: Sequence[Mapping[str, Any]] | None = None,
+    resource: Resource, objects: Iterable[Object], now: datetime, *, wide: bool = False
 ) -> Table:
     """Build a table for objects of one kind.
 
@@ -61,12 +55,11 @@ def table(
         objects: The objects, in display order.
         now: The current time, used to compute ages.
         wide: Whether to include the ``-o wide`` columns.
-        printer_columns: For a custom resource, its version's ``additionalPrinterColumns``.
     """
     from kcm_lite.api.printers import cells  # a simulation that prints no table starts faster
     from kcm_lite.api.printers.columns import columns_of
 
-    columns = [c for c in columns_of(resource, printer_columns) if wide or not c.priority]
+    columns = [c for c in columns_of(resource) if wide or not c.priority]
     registered = dict(resource.columns)  # these headings keep their case, as keys of each row
     headings = tuple(c.name if c.name in registered else c.name.upper() for c in columns)
     rows = (cells.Row(obj, now) for obj in objects)

@@ -65,9 +65,9 @@ def validate_format(value: str, rule: NameRule, path: str) -> Causes:
     return all_invalid(path, value, messages) if (messages := rule(value)) else []
 
 
-def validate_required(value: str, rule: NameRule, path: str, missing: str = "") -> Causes:
-    """Check the format of a required string. ``missing`` is the error detail if it is empty."""
-    return validate_format(value, rule, path) if value else [required(path, missing)]
+def validate_required(value: str, rule: NameRule, path: str) -> Causes:
+    """Check the format of a required string."""
+    return validate_format(value, rule, path) if value else [required(path)]
 
 
 def validate_enum(value: str | None, allowed: tuple[str, ...], path: str) -> Causes:
