@@ -21,6 +21,7 @@ from kcm_lite.controllers.job.handlers import SYNC_BATCH_PERIOD
 from kcm_lite.controllers.job.indexes import format_indexes
 from kcm_lite.controllers.job.types import OrphanKey
 from kcm_lite.notebook.calls.names import GoFunction
+from kcm_lite.sim.report.wording import counted
 
 UNKNOWN = "?"
 """Stands for a summary that cannot be made, because a reader has changed the function."""
@@ -80,14 +81,10 @@ def brief(value: Any) -> str:
     return ""
 
 
-def _count(number: int, noun: str) -> str:
-    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
-
-
 def _objects(objects: list[Any]) -> str:
     if not objects:
         return "none"
-    return _count(len(objects), "pod" if isinstance(objects[0], Pod) else objects[0].KIND)
+    return counted(len(objects), "pod" if isinstance(objects[0], Pod) else objects[0].KIND)
 
 
 def _names(objects: list[Any]) -> str:
@@ -274,7 +271,7 @@ ARGUMENTS: dict[str, Callable[[Values], Any]] = {
     "handleSingleOrphanPod": lambda v: v.pod,
     "manageJob": lambda v: f"{len(v.view.active)} active, {v.view.succeeded} succeeded",
     "activePodsForRemoval": lambda v: f"at least {v.at_least}",
-    "getRemainingTime": lambda v: _count(v.record.failures, "failure"),
+    "getRemainingTime": lambda v: counted(v.record.failures, "failure"),
     "deleteActivePods": lambda v: v.view.active,
     "matchPodFailurePolicy": lambda v: v.pod,
     "canRemoveFinalizer": lambda v: (v.pod, v.pod.status.phase),
@@ -293,7 +290,7 @@ ARGUMENTS: dict[str, Callable[[Values], Any]] = {
 """The arguments to show. By default, there are none."""
 
 RESULTS: dict[str, Callable[[Values, Any], Any]] = {
-    "BuildControllers": lambda v, built: _count(len(built), "controller"),
+    "BuildControllers": lambda v, built: counted(len(built), "controller"),
     "BuildController": lambda v, run: "built" if run else "skipped",
     "CreationObserved": _remaining,
     "DeletionObserved": _remaining,
@@ -307,7 +304,7 @@ RESULTS: dict[str, Callable[[Values, Any], Any]] = {
     "activePodsForRemoval": lambda v, pods: _names(pods),
     "updateReplicaSetStatus": lambda v, rs: "unchanged" if rs is v.rs else "",
     "getNewFinishedPods": lambda v, pods: f"{len(pods[0])} succeeded, {len(pods[1])} failed",
-    "newBackoffRecord": lambda v, record: _count(record.failures, "failure"),
+    "newBackoffRecord": lambda v, record: counted(record.failures, "failure"),
     "processTTL": lambda v, expired: "expired" if expired else "nil",
     "getFailJobMessage": _or_nil,
     "pastActiveDeadline": lambda v, deadline: deadline is not None and deadline <= v.clock_time,

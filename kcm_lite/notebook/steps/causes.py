@@ -13,10 +13,11 @@ from kcm_lite.mini.objects import annotation, controller_of
 from kcm_lite.mini.pods import has_finished, is_active
 from kcm_lite.mini.rollout import available, limits, size
 from kcm_lite.mini.tracking import is_tracked
-from kcm_lite.notebook.steps.facts import COST, Names, counted, difference, verb_of
+from kcm_lite.notebook.steps.facts import COST, Names, difference, verb_of
 from kcm_lite.notebook.steps.moments import Json, Moment, Objects, View
 from kcm_lite.notebook.steps.narration import name_of
 from kcm_lite.notebook.steps.parts import key_of
+from kcm_lite.sim.report.wording import counted
 
 DIRTY = "Dirty key"
 """This happens in every story, so it is a key step only in one that has no other."""

@@ -6,6 +6,7 @@ from string import ascii_lowercase
 
 from kcm_lite.mini.objects import condition, controller_of, is_terminating
 from kcm_lite.notebook.steps.moments import Change, Json
+from kcm_lite.sim.report.wording import counted
 
 COST = "controller.kubernetes.io/pod-deletion-cost"
 LOST = {"orphan": "adopted", "UID": "UIDs cleared"}
@@ -83,11 +84,6 @@ def verb_of(change: Change) -> str:
         return "create" if old is None else "remove"
     began = "deletionTimestamp" in new["metadata"].keys() - old["metadata"].keys()
     return "delete" if began else "update"
-
-
-def counted(number: int, noun: str) -> str:
-    """Return text such as ``1 pod`` or ``2 pods``."""
-    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
 
 
 def _section(obj: Json, name: str) -> Json:

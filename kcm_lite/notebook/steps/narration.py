@@ -6,8 +6,9 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 
 from kcm_lite.mini.client import plural_of
-from kcm_lite.notebook.steps.facts import Names, counted, difference, state_of, verb_of
+from kcm_lite.notebook.steps.facts import Names, difference, state_of, verb_of
 from kcm_lite.notebook.steps.moments import Change, Moment
+from kcm_lite.sim.report.wording import counted
 
 MAX_STEPS = 60
 TOGETHER = 0.05

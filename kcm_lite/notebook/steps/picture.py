@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 
 from kcm_lite.notebook.steps import moments
 from kcm_lite.notebook.steps.causes import DIRTY, cause_of, outcome
-from kcm_lite.notebook.steps.facts import Names, counted, difference, facts_of, state_of, verb_of
+from kcm_lite.notebook.steps.facts import Names, difference, facts_of, state_of, verb_of
 from kcm_lite.notebook.steps.moments import Moment, Objects, View
 from kcm_lite.notebook.steps.narration import (
     changed_facts,
@@ -16,6 +16,7 @@ from kcm_lite.notebook.steps.narration import (
     sentence,
     target_of,
 )
+from kcm_lite.sim.report.wording import counted
 from kcm_lite.viz.film.beats import Beat, Change, Run, chip_of, drop, mark, put
 
 MAX_CHIPS, MAX_WAITING, MAX_TOKENS = 12, 5, 30

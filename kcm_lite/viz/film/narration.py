@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
+from kcm_lite.sim.report.wording import counted
 from kcm_lite.viz.film.beats import Beat, Change, Draft, Flight, drop, fold, put
 
 LONG = 20.0
@@ -117,11 +118,6 @@ KINDS = {
 LANES = {"deployment": "Deployment", "replicaset": "ReplicaSet", "nodes": "node"}
 
 
-def pods(n: int) -> str:
-    """Return ``1 pod`` or ``3 pods``."""
-    return f"{n} pod" if n == 1 else f"{n} pods"
-
-
 def narrate(drafts: Iterable[Draft], command: Narration) -> list[Beat]:
     """Convert drafts to narrated animation steps.
 
@@ -142,8 +138,8 @@ def narrate(drafts: Iterable[Draft], command: Narration) -> list[Beat]:
 
 def _beat(draft: Draft, words: Narration, *, new: bool) -> Beat:
     n = len(draft.ways)
-    facts = {"pods": pods(n), "lane": LANES.get(draft.about, ""), **draft.facts}
-    facts |= {"size": draft.size, "pods_wanted": pods(draft.size)}
+    facts = {"pods": counted(n), "lane": LANES.get(draft.about, ""), **draft.facts}
+    facts |= {"size": draft.size, "pods_wanted": counted(draft.size)}
     say = (words.first if new else words.later or words.first).format(**facts)
     flights = [
         Flight(way, words.label.format(**facts), words.tone) for way in dict.fromkeys(draft.ways)
