@@ -48,6 +48,9 @@ class TokenController:
 async def sync_token(tc: TokenController, key: str) -> None:
     """Populate a token Secret, or delete it if its ServiceAccount no longer exists.
 
+    Args:
+        key: Has the form ``namespace/account/secret``.
+
     Raises:
         StatusError: The API server rejected a write.
     """
