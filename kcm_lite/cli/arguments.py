@@ -153,12 +153,7 @@ def parser() -> argparse.ArgumentParser:
         "example:web",
     )
     examples.set_defaults(run=partial(run_command, "examples"))
-    _add(
-        examples,
-        "--write DIR",
-        "copy the examples to this directory so that you can edit them",
-        expanduser,
-    )
+    _add(examples, "--write DIR", "copy the examples to this directory so that you can edit them")
     manager = commands.add_parser(
         "check-manager",
         help="test the manager in one reader's notebooks, and explain each failure",
@@ -216,9 +211,7 @@ def _add_export_options(command: argparse.ArgumentParser) -> None:
         default="my-manager",
     )
     _add(command, "--version VERSION", "package version, such as 1.2.0 (default: the time in UTC)")
-    _add(
-        command, "--output DIR", "folder to write to (default: dist, or NAME for a project)", _path
-    )
+    _add(command, "--output DIR", "folder to write to (default: dist, or NAME for a project)", Path)
     command.add_argument(
         "--source",
         action="store_true",
@@ -235,12 +228,7 @@ def _add_notebook_options(command: argparse.ArgumentParser) -> None:
         help="a student's folder, clone, notebook or ZIP file from Save my work, or a class's "
         "folder or ZIP file with a folder or a ZIP file for each student",
     )
-    _add(
-        command,
-        "--csv FILE",
-        "write the table to this CSV file, or to standard output for -",
-        expanduser,
-    )
+    _add(command, "--csv FILE", "write the table to this CSV file, or to standard output for -")
     _add(
         command,
         "--timeout SECONDS",
@@ -280,14 +268,15 @@ def _add(
     **more: Any,
 ) -> None:
     """Add an option such as ``--seed N``. The converter's error is shown for an invalid value."""
+    flag, _, metavar = usage.partition(" ")
+    is_path = metavar in ("FILE", "DIR", "PATH")  # a shell leaves the ~ in --output=~/dist
 
     def check(text: str) -> Any:
         try:
-            return convert(text)
+            return convert(expanduser(text) if is_path else text)
         except ValueError as error:
             raise argparse.ArgumentTypeError(str(error)) from None
 
-    flag, _, metavar = usage.partition(" ")
     group.add_argument(flag, metavar=metavar or None, type=check, help=text, **more)
 
 
@@ -295,7 +284,7 @@ def _add(
 
 
 def _path(text: str) -> Path:
-    """Expand a leading ``~``, which a shell leaves as it is in ``--output=~/dist``."""
+    """Expand a leading ``~``, which not every shell does."""
     return Path(expanduser(text))
 
 
@@ -437,7 +426,6 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
         "--apply PATH",
         "once the cluster has settled, apply these files or directories, and report on the "
         "change; use - for standard input; can be repeated",
-        expanduser,
         nargs="+",
         action="extend",
         default=[],
@@ -469,9 +457,8 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
         "--accept FILE",
         "file that lists the findings of --apply that do not fail a check, each with a reason "
         "(default: .kcm-lite-accept.yaml, if it exists)",
-        expanduser,
     )
-    add("--scenario FILE", "scenario file to run against the manifests", expanduser)
+    add("--scenario FILE", "scenario file to run against the manifests")
     add(
         "--until TIME",
         "how long to simulate, e.g. 90s, 5m, 1h30m or 2d; a plain number means seconds "
@@ -505,17 +492,11 @@ def _add_simulate_options(sim: argparse.ArgumentParser) -> None:
         "also write the timeline, objects and results to FILE as JSON; with -, write JSON "
         "to standard output and the text report to standard error. An existing file is "
         "overwritten only if it is empty or a kcm-lite report",
-        expanduser,
     )
-    add(
-        "--html FILE",
-        "also write an HTML report with plots to FILE; use - for standard output",
-        expanduser,
-    )
+    add("--html FILE", "also write an HTML report with plots to FILE; use - for standard output")
     add(
         "--markdown FILE",
         "also write a summary for a pull request or a CI job to FILE; use - for standard output",
-        expanduser,
     )
     _add_node_options(sim)
     _add_what_if_options(sim)
@@ -661,7 +642,6 @@ def add_serve_options(command: argparse.ArgumentParser) -> None:
         "--scenario FILE",
         "scenario file with actions and faults to run; faults also affect connected clients, and "
         "the kubelet section controls pod behavior (default: Job pods succeed after 10s)",
-        expanduser,
     )
     add(
         "--port N",
@@ -680,7 +660,7 @@ def add_serve_options(command: argparse.ArgumentParser) -> None:
         "--kubeconfig FILE",
         "where to write the kubeconfig; an existing file is replaced only if kcm-lite serve "
         "wrote it (default: a temporary file)",
-        _path,
+        Path,
     )
     add(
         "--controllers LIST",

@@ -46,7 +46,7 @@ def authorship(workbook: Workbook) -> str:
 
 def main(args: argparse.Namespace) -> int:
     """Return 0 if the six chapters pass, 1 if a rule fails, and 2 if there is nothing to check."""
-    folder = Folder(args.folder.expanduser().resolve())
+    folder = Folder(args.folder.resolve())
     try:
         folder.check_subfolders(MANAGER_CHAPTERS)
     except WorkError as error:

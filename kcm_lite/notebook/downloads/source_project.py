@@ -21,7 +21,6 @@ def write(package: Mapping[str, bytes], folder: Path, chosen: Distribution) -> N
     Raises:
         OSError: One of the files exists already, or cannot be written.
     """
-    folder = Path(os.path.expanduser(folder))
     contents = {**package, **_supporting_files(chosen)}
     files = {folder / name: content for name, content in contents.items()}
     for path in filter(os.path.lexists, files):

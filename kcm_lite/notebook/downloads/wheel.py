@@ -72,7 +72,7 @@ def write(files: Mapping[str, bytes], directory: Path, chosen: Distribution) -> 
         "METADATA": METADATA.format(name=chosen.name, version=chosen.version).encode(),
         "entry_points.txt": scripts.encode(),
     }
-    directory = Path(os.path.expanduser(directory))  # a shell leaves the ~ in --output=~/x
+    directory = Path(os.path.expanduser(directory))
     directory.mkdir(parents=True, exist_ok=True)
     path = directory / archives.wheel_name(chosen.package, chosen.version)
     content = archives.wheel_files(chosen.package, chosen.version, files, info)
