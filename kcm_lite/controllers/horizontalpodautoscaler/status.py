@@ -15,7 +15,7 @@ from kcm_lite.api.autoscaling import (
 )
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Condition, object_key, replace
-from kcm_lite.api.objects.conditions import find_condition
+from kcm_lite.api.objects.conditions import set_conditions
 from kcm_lite.controllers.horizontalpodautoscaler.types import HorizontalController, SyncState
 
 ABLE_TO_SCALE, SCALING_ACTIVE = "AbleToScale", "ScalingActive"
@@ -38,19 +38,8 @@ def with_condition(
     message: str,
 ) -> HorizontalPodAutoscaler:
     """Return a copy of an HPA with a condition set."""
-    old = find_condition(hpa.status.conditions, kind)
-    value = str(status)
-    since = old.last_transition_time if old is not None and old.status == value else None
-    new = Condition(
-        type=kind,
-        status=value,
-        reason=reason,
-        message=message,
-        last_transition_time=since or hc.clock.timestamp(),
-    )
-    conditions = tuple(new if c is old else c for c in hpa.status.conditions)
-    if old is None:
-        conditions = (*conditions, new)
+    new = Condition(type=kind, status=str(status), reason=reason, message=message)
+    conditions = set_conditions(hpa.status.conditions, new, hc.clock.timestamp())
     return replace(hpa, status=replace(hpa.status, conditions=conditions))
 
 
