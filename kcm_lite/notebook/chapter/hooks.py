@@ -179,7 +179,10 @@ class Hooks(ast.NodeTransformer):
             return
         sent = self.metadata()
         self.request = Request(
-            sent.get("cellId") or "", info.raw_cell, sent.get("deletedCells", ()), info.store_history
+            sent.get("cellId") or "",
+            info.raw_cell,
+            sent.get("deletedCells", ()),
+            info.store_history,
         )
         if self.chapter:
             self.chapter.notice(self.request)
