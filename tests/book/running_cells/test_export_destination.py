@@ -6,7 +6,6 @@ import pytest
 from packaging.version import Version
 
 from kcm_lite import cli
-from kcm_lite.notebook.chapter import blanks
 from kcm_lite.notebook.downloads import distribution, library
 from kcm_lite.workbook.cells import FOLDER
 
@@ -23,7 +22,6 @@ def test_a_version_loses_its_leading_zeros(version):
 )
 def test_a_tilde_means_the_home_folder(tmp_path, monkeypatch, flags, file):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(blanks, "folder", blanks.folder)
     monkeypatch.setattr(library, "build", bytes)
     for variable in "HOME", "USERPROFILE":
         monkeypatch.setenv(variable, str(tmp_path / "home"))
