@@ -78,6 +78,9 @@ def combine(loaded: Reading, existing: Reading) -> tuple[Json, list[str]]:
     left_out = [cell_id for cell_id in deleted if cell_id in wins]
     for cell_id in set(deleted) - wins:
         del cells[cell_id]
+    # A kernel that cannot find its file saves only code, and only the plain cells that have run.
+    is_partial = all(cell["cell_type"] == "code" for cell in loaded.cells)
+    lacking = {e.id for e in loaded.outline if is_partial and not e.module and e.id not in cells}
     moved_there = _moved(loaded)
     moved_here = _moved(existing) - moved_there
     order = [cell_id for cell_id in cells if cell_id not in moved_here]
@@ -88,7 +91,7 @@ def combine(loaded: Reading, existing: Reading) -> tuple[Json, list[str]]:
             cells[cell_id] = cell  # with its layout and its outputs
         elif cell_id in existing.edited and cell_id in wins:
             left_out.append(cell_id)
-        elif cell_id in existing.edited:
+        elif cell_id in existing.edited or cell_id in lacking:
             cells[cell_id] = cell
         if cell_id in cells and cell_id not in moved_there:
             if cell_id not in order:

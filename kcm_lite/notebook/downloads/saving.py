@@ -64,6 +64,7 @@ def _files_of(
         content = _with_cells(notebook, as_run.cells)
     elif unsaved.edits_in(as_run.cells, notebook):
         content = _without_file(notebook, as_run.cells)
+        warn(f"the file has only code of chapter {chapter}, so load it beside the book's notebook.")
     else:
         return texts  # the chapter is the book's
     return {transfer.file_name(chapter): transfer.encode(content), **texts}

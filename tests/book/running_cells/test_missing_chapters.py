@@ -12,6 +12,7 @@ from kcm_lite import cli
 from kcm_lite.notebook import download_work
 from kcm_lite.notebook.chapter import kernel
 from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.notebook.downloads import upload
 from kcm_lite.workbook import cells, transfer
 from kcm_lite.workbook.cells import MANAGER_CHAPTERS, read_cells
 from kcm_lite.workbook.transfer import file_name
@@ -79,10 +80,16 @@ def test_a_kernel_without_its_file_keeps_examples_in_place_and_saves_its_edits(t
         job.run(job.edit(backoff.id, "BACKOFF_BASE = 10", "BACKOFF_BASE = 71"))
         assert job.run(example.id) == expected[example.id]
         output = job.evaluate("from kcm_lite.notebook import *\ndownload_work()")
-    assert output.count("<chapter ") == 1
+    assert output.count("<chapter ") == 1 and "has only code" in " ".join(output.split())
     work = transfer.read_work(tmp_path / "dist/my-work.zip")
     assert [(each.chapter, each.edited) for each in work.readings()] == [(4, [backoff.id])]
     nbformat.validate(work.notebooks[4])
+    whole = json.loads(cells.book_notebook(4).read_bytes())
+    path = written(tmp_path / file_name(4), whole)
+    upload.load(work, Folder(tmp_path))
+    loaded = json.loads(path.read_bytes())
+    assert [cell["id"] for cell in loaded["cells"]] == [cell["id"] for cell in whole["cells"]]
+    assert "BACKOFF_BASE = 71" in path.read_text()
 
 
 @pytest.mark.parametrize("command", COMMANDS)
