@@ -38,7 +38,7 @@ UNUSED_ANSWERS = ".unused-answers"
 """A button cannot edit a cell, so this folder has a copy of each answer that is not to be used."""
 REPLACED = "replaced-notebooks"
 """The folder in which loading keeps the notebooks that it replaces."""
-IGNORED = {"__MACOSX", "_build", "site-packages", REPLACED}
+IGNORED = {"__MACOSX", "_build", "site-packages", "lost+found", REPLACED}
 OTHER_METHODS = {9: "Deflate64", 12: "bzip2", 14: "LZMA", 93: "Zstandard"}
 """The names of a ZIP file's compression methods, by their numbers."""
 

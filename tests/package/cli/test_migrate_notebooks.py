@@ -166,9 +166,9 @@ def test_a_module_that_a_notebook_exports_exists(tmp_path):
     assert main(["migrate-notebooks", str(tmp_path)]) == 0
 
 
-def test_an_unreadable_subfolder_is_named_unless_it_is_hidden(tmp_path):
+def test_an_unreadable_subfolder_is_named_unless_it_is_a_hidden_or_system_folder(tmp_path):
     path = write(tmp_path / "a.ipynb")
-    for name in "locked", ".hidden":
+    for name in "locked", ".hidden", "lost+found":
         (tmp_path / name).mkdir(mode=0)
     done = run_unprivileged("migrate-notebooks", ".", cwd=tmp_path)
     assert (done.returncode, done.stderr) == (2, "kcm-lite: open ./locked: permission denied\n")

@@ -75,9 +75,11 @@ def test_a_students_unreadable_folder_does_not_stop_the_others(paths):
     Path("class/ada").mkdir(parents=True)
     shutil.copy(book_notebook(4), "class/ada")
     Path("class/bo").mkdir(mode=0)
+    Path("class/lost+found").mkdir(mode=0)  # as at the top of a volume
     done = run_unprivileged("check-notebooks", *paths)
     assert done.returncode == 1
     assert "class/bo: Permission denied" in done.stdout and "wrote nothing" in done.stdout
+    assert "lost+found" not in done.stdout
 
 
 def test_a_link_to_a_folder_is_followed_unless_it_is_a_loop():
