@@ -91,9 +91,12 @@ def _try_out(run: Run, cron_jobs: Sequence[CronJob]) -> Iterator[tuple[Ref, str]
         for outcome in workload_outcomes(trial.cluster, end):
             if (ref := trials.get(str(outcome.ref))) is None:
                 continue
+            unstarted = final.unstarted.get(outcome.uid)  # the deadline can have deleted the pod
+            cause = f"its pod never started: {unstarted[-1].why}" if unstarted else ""
             if outcome.data["reason"] == "DeadlineExceeded":
-                yield ref, "its Jobs exceed their activeDeadlineSeconds"
+                yield ref, cause or "its Jobs exceed their activeDeadlineSeconds"
             elif outcome.state in ("Suspended", "unfinished"):
                 job = trial.cluster.server.get(Job, *outcome.ref[1:])
                 if not any(pod.spec.node_name for pod in final.pods.get(job.metadata.uid, ())):
-                    yield ref, outcome.reason or "its Jobs are suspended, or have no parallelism"
+                    why = outcome.reason or cause
+                    yield ref, why or "its Jobs are suspended, or have no parallelism"

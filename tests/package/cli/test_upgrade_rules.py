@@ -246,6 +246,14 @@ HARMFUL = {
     "no date": ([cron_job()], [cron_job(schedule="0 0 30 2 *")], "never occurs"),
     "no parallelism": ([WEB, NIGHTLY], [WEB, nightly(parallelism=0)], "cannot run"),
     "no node": ([WEB, NIGHTLY], [WEB, pod_spec(NIGHTLY, nodeSelector={"a": "b"})], "not scheduled"),
+    **{
+        f"no node before a deadline of {seconds} s": (
+            [WEB, NIGHTLY],
+            [WEB, pod_spec(nightly(activeDeadlineSeconds=seconds), nodeSelector={"a": "b"})],
+            "its pod never started: 0/3 nodes are available",
+        )
+        for seconds in (20, 30)
+    },
     "--fail hides nothing": ([WEB, NIGHTLY], [WEB, FALSE], "status 1", "--fail", "30%"),
     "--do hides nothing": (
         [deployment(1), service()],
