@@ -89,11 +89,11 @@ def _unfinished(cluster: Cluster) -> Iterator[tuple[Any, str]]:
 
 def convergence_failures(cluster: Cluster) -> Iterator[str]:
     """Say what has failed, or is going to, in a cluster that has converged."""
+    final = FinalState(cluster)
     for job in failed_jobs(cluster):
-        yield f"{_label(cluster, job)} has failed: {describe_failure(cluster, job)}"
+        yield f"{_label(cluster, job)} has failed: {describe_failure(final, job)}"
         if cluster.stored((resource_of(job), job.metadata.namespace, job.metadata.name)) is None:
             yield f"  it has since expired; if it is meant to fail, {_expiry_remedy(cluster, job)}"
-    final = FinalState(cluster)
     for obj, pods in _pods_outside_jobs(final):
         if isinstance(obj, Pod) and (why := why_never_starting(cluster, obj)):
             yield f"{_label(cluster, obj)} can never start: {why}"

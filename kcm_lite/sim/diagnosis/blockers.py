@@ -45,7 +45,7 @@ from kcm_lite.sim.kubelet.probes import fatal_probe
 from kcm_lite.sim.kubelet.startchecks import HOOK_FAILED, START_ERROR, defect_of
 from kcm_lite.sim.limits.replicasets import describe_fixed_hash, unselected_sets
 from kcm_lite.sim.manifests.workloadkinds import REPLICA_CONTROLLERS
-from kcm_lite.sim.report.history import grouped, is_owned_by, noted, owner_uid
+from kcm_lite.sim.report.history import accepted_writes, grouped, is_owned_by, noted, owner_uid
 from kcm_lite.sim.report.wording import counted, first_names, format_taint
 from kcm_lite.sim.scheduler.binder import other_scheduler
 from kcm_lite.sim.scheduler.filters import (
@@ -107,6 +107,12 @@ class FinalState:
         runtimes = self.cluster.kubelets.lasting_runtimes()
         recovered = {runtime.pod.metadata.uid for runtime in runtimes if runtime.recovered}
         return restarts_by_workload(self.cluster.trace, self.cluster.now, recovered)
+
+    @cached_property
+    def pod_versions(self) -> dict[str, list[Pod]]:
+        """Each version of every pod in the run, by the UID of its controller."""
+        written = (obj for _, obj in accepted_writes(self.cluster.trace, resource="pods"))
+        return grouped((obj for obj in written if isinstance(obj, Pod)), owner_uid)
 
     @cached_property
     def unstarted(self) -> dict[str, list[Unstarted]]:

@@ -26,7 +26,6 @@ from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.engine.lookup import is_custom, last_job
 from kcm_lite.sim.kubectl import Target
 from kcm_lite.sim.manifests.workloadkinds import CONVERGING, WORKLOADS
-from kcm_lite.sim.report.history import accepted_writes, owner_uid
 from kcm_lite.sim.report.status import has_finished, is_observed
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.waiting.goals import conditions_of, is_canary, matches_pods, pods_of
@@ -139,27 +138,26 @@ def _unreported(final: FinalState, obj: Any) -> Iterator[str]:
     """Yield the causes that neither a workload's status nor its Events have."""
     cluster = final.cluster
     if isinstance(obj, CronJob):
-        if (job := last_job(cluster, obj)) and (why := describe_failure(cluster, job)):
+        if (job := last_job(cluster, obj)) and (why := describe_failure(final, job)):
             yield f"Job/{job.metadata.name} failed: {why}"
     elif isinstance(obj, WORKLOADS) and cluster.has_user_manager:
         yield from _rejection(final, obj)
 
 
-def describe_failure(cluster: Engine, job: Job) -> str:
+def describe_failure(final: FinalState, job: Job) -> str:
     """Return why a Job has failed, or an empty string if it has not."""
     if (failed := find_condition(job.status.conditions, "Failed")) is None:
         return ""
     last_exit = ""
-    for _, pod in accepted_writes(cluster.trace, resource="pods"):
-        assert isinstance(pod, Pod)
-        if owner_uid(pod) != job.metadata.uid or pod.metadata.deletion_timestamp is not None:
+    for pod in final.pod_versions.get(job.metadata.uid, ()):
+        if pod.metadata.deletion_timestamp is not None:
             continue
         for status in statuses_of(pod):
             for state in ("lastState", "state"):
                 if code := value_at(status, f"{state}.terminated.exitCode"):
                     last_exit = f"; container {status.name} exited with status {code}"
     verdict = ": ".join(filter(None, (failed.reason, failed.message))) + last_exit
-    return "; ".join([verdict, *lost_causes(FinalState(cluster), job)])
+    return "; ".join([verdict, *lost_causes(final, job)])
 
 
 def _rejection(final: FinalState, obj: Any) -> Iterator[str]:

@@ -6,6 +6,8 @@ from kcm_lite import Cluster, workload
 from kcm_lite.api.apps import ReplicaSet
 from kcm_lite.api.batch import Job
 from kcm_lite.controllers.cronjob import jobs
+from kcm_lite.sim.diagnosis import blockers
+from kcm_lite.testing import assert_converges
 from kcm_lite.trace import SyncEnd
 
 WEB = "deployment/web"
@@ -89,3 +91,14 @@ def test_a_cleanup_that_fails_does_not_hold_up_the_wait():
     seconds = [roll_out(cluster, number, 0) for number in range(2)]
     assert len(cluster.objects(ReplicaSet)) == 2
     assert cluster.now - sum(seconds) < 3
+
+
+def test_many_failed_jobs_are_explained_from_one_reading_of_the_trace(monkeypatch):
+    readings, read = [], blockers.unstarted_pods
+    monkeypatch.setattr(blockers, "unstarted_pods", lambda c: readings.append(c) or read(c))
+    cluster = Cluster()
+    cluster.apply([workload("Job", name, image="App:", activeDeadlineSeconds=9) for name in "abc"])
+    with pytest.raises(AssertionError) as error:
+        assert_converges(cluster, within=60)
+    assert str(error.value).count("never started") == 3
+    assert len(readings) == 1
