@@ -89,7 +89,6 @@ from kcm_lite.trace import ApiWrite, Decision, Delivery, QueueOp, SyncEnd, SyncS
 from kcm_lite.util.escaping import escape
 
 BEHIND = re.compile(r"read version: (\d+) is not as new as written version: (\d+) .* (\S+)")
-_NEGATIVE_COUNTDOWN = re.compile(r"expires in -\S+ s$")
 
 # Programs search the text of an explanation, so only one that nobody would read is shortened.
 _MOST_PRINTED = 500
@@ -258,8 +257,7 @@ def _workload(trace: Trace, resource: Resource, key: str) -> Reasons:
     for decision in trace.of(Decision):
         if decision.key == key and decision.controller in agents:
             whom = "" if decision.subject in (key, me) else f" {_short(decision.subject)}"
-            reason = _NEGATIVE_COUNTDOWN.sub("has passed", decision.reason)
-            yield decision.t, f"{decision.what}{whom}: {reason}"
+            yield decision.t, f"{decision.what}{whom}: {decision.reason}"
         elif decision.subject == me:
             yield decision.t, _indirect_decision(decision)
     for w, obj in accepted_writes(trace, resource=resource.name):
