@@ -225,8 +225,9 @@ def requeue_stuck_deployment(
         return
     since = current.last_update_time or EPOCH
     left = (since - dc.clock.now()).total_seconds() + deadline
-    if left < 1 and current.reason == DONE:
-        return  # a finished rollout cannot time out, so the retries would never end
+    if left < 1 and current.reason == DONE:  # it cannot time out, so there is no hurry
+        dc.queue.add_after(object_key(d), 60)
+        return
     decide(dc, d, "requeue", d, f"no progress: the progress deadline expires in {left:g} s")
     if left < 1:  # it is about to pass, so retry with backoff until it has
         dc.queue.add_rate_limited(object_key(d))

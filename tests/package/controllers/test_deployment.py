@@ -560,8 +560,10 @@ def test_what_has_timed_out_or_was_done_is_not_timed(reason: str) -> None:
     w.clock.run_for(100)
     w.sync()
     assert w.calls == []
-    w.clock.run_for(1000)
+    w.clock.run_for(59)
     assert w.queued() == []
+    w.clock.run_for(1000)
+    assert w.queued() == ([KEY] if reason[0] == "N" else [])
 
 
 def test_without_a_deadline_there_is_no_progress_to_tell() -> None:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcm_lite import Cluster, workload
+from kcm_lite import Cluster, SimulationWarning, workload
 from kcm_lite.api.apps import ReplicaSet
 from kcm_lite.api.batch import Job
 from kcm_lite.controllers.cronjob import jobs
@@ -28,17 +28,26 @@ def test_a_crash_loop_after_a_rollout_costs_only_a_few_syncs_per_restart():
     cluster.apply(workload("Deployment", "web", command="sleep 5; exit 1"))
     cluster.run_for(1200)
     assert progressing(cluster) == "NewReplicaSetAvailable"
-    assert 0 < syncs(cluster, since=610) < 30
+    assert 0 < syncs(cluster, since=610) < 40
 
 
-def test_pending_pods_after_a_rollout_cost_no_syncs_until_the_next_rollout_times_out():
+def test_a_wait_in_a_late_crash_loop_still_ends_at_the_next_restart():
+    cluster = Cluster()
+    cluster.apply(workload("Deployment", "web", command="sleep 5; exit 1"))
+    cluster.run_for(700)
+    with pytest.warns(SimulationWarning):
+        assert cluster.wait(WEB) == 253.042
+
+
+def test_pending_pods_after_a_rollout_cost_a_sync_per_minute_and_the_next_rollout_times_out():
     cluster = Cluster(nodes=1, node={"allocatable": {"pods": 2}})
     cluster.apply(workload("Deployment", "web"))
     cluster.wait(WEB)
     cluster.scale(WEB, 3)
-    cluster.run_for(700)
+    with pytest.raises(TimeoutError):
+        cluster.wait(WEB, timeout=910)
     assert progressing(cluster) == "NewReplicaSetAvailable"
-    assert syncs(cluster, since=0) > 0 == syncs(cluster, since=610)
+    assert syncs(cluster, since=610) == 5
     cluster.set_image(WEB, "app:2")
     cluster.run_for(610)
     assert progressing(cluster) == "ProgressDeadlineExceeded"
