@@ -95,7 +95,8 @@ class Vocabulary:
             case "pods", "node":
                 return _unknown("node", value, self._names(Node))
             case "pods", "name":
-                if any(_identity(obj, {POD_NAME_LABEL: value}) for obj in self.objects):
+                owners = accepted_writes(trace, name=value.rpartition("-")[0])
+                if any(_identity(obj, {POD_NAME_LABEL: value}) for _, obj in owners):
                     return ""
                 return _unknown("pod", value, self._names(Pod))
             case "writes", "name":
