@@ -1,12 +1,20 @@
-"""Site search finds the page that explains a term."""
+"""Site search finds the section that explains a term, and quotes it."""
 
 import re
-from urllib.parse import quote_plus
+from urllib.parse import quote_plus, urljoin
 
 import pytest
+from bs4 import BeautifulSoup
+from playwright.sync_api import expect
+from sphinx.search.en import english_stopwords
 
+from kcm_book.pages.search import GLOSSARY
 from kcm_lite.notebook.calls.names import go_functions
+from tests.browser.conftest import Watched
+from tests.browser.test_pages import PAGE_BUDGET
 from tests.support.browser import new_context
+from tests.support.tools import ROOT
+from tests.support.trials import trials
 
 pytestmark = pytest.mark.book
 
@@ -54,13 +62,38 @@ FIRST = {
 RESULTS = "(query) => Search._performSearch(...Search._parseQuery(query)).map(([page]) => page)"
 
 
+PLACES = """async ([query, most]) => {
+  const places = [];
+  for await (const place of Search.places(query)) if (places.push(place) === most) break;
+  return places;
+}"""
+VISIBLE_TEXT = """() => {
+  const target = document.querySelector(":target");
+  return [target, ...target.matches("dt") ? [target.nextElementSibling] : []]
+    .map((part) => part.innerText).join(" ");
+}"""
+
+
 @pytest.fixture(scope="module")
-def ranking(browser, address):
-    """Rank the pages for a query, without loading the search page and its summaries again."""
+def search_page(browser, address):
+    """One page for many queries, which downloads and reads each result's page only once."""
     with new_context(browser) as context:
         page = context.new_page()
         page.goto(f"{address}search.html")
-        yield lambda query: [p.removeprefix("book/") for p in page.evaluate(RESULTS, query)][::-1]
+        yield page
+
+
+@pytest.fixture
+def ranking(search_page):
+    return lambda query: [p.removeprefix("book/") for p in search_page.evaluate(RESULTS, query)][
+        ::-1
+    ]
+
+
+@pytest.fixture
+def places(search_page):
+    """Return the links, labels and snippets that the page would show for a query."""
+    return lambda query, most=None: search_page.evaluate(PLACES, [query, most])
 
 
 def search(watched, query):
@@ -114,20 +147,22 @@ def test_a_part_of_a_chinese_term_finds_the_term(watched, query, term):
     [
         ("slow start", "3_replicaset.html#slow-start"),
         ("three writes", "4_job.html#three-writes"),
-        ("tombstone", "07_informers.html"),
+        ("tombstone", "07_informers.html#a-missed-deletion"),
     ],
 )
 def test_a_section_with_that_title_is_first_and_no_place_appears_twice(watched, query, first):
     pages = search(watched, query)
     links = watched.page.locator("#search-results ul.search li > a")
     assert links.first.get_attribute("href").endswith(first)
-    places = zip(pages, links.all_inner_texts(), strict=True)
-    places = [place for place in places if place[0] != "reference/glossary"]  # terms have no title
+    places = list(zip(pages, links.all_inner_texts(), strict=True))
     assert len(places) == len(set(places))
 
 
 def test_the_page_shows_the_ranking(watched, ranking):
-    assert search(watched, "what is an informer") == ranking("what is an informer") != []
+    shown = dict.fromkeys(search(watched, "what is an informer"))
+    ranked = dict.fromkeys(ranking("what is an informer"))
+    assert list(shown) == [page for page in ranked if page in shown]
+    assert list(shown)[:10] == list(ranked)[:10]
 
 
 def test_a_function_is_found_in_the_api_reference(watched):
@@ -151,9 +186,87 @@ def test_an_unknown_word_has_no_results(watched):
 def test_a_snippet_has_no_values_of_controls(watched):
     search(watched, "what the two limits cost")
     snippet = watched.page.locator("li:has(> a[href*='5_deployment']) .context").first.inner_text()
-    assert "cost during a rollout? The rollout took" in snippet
+    assert "cost during a rollout?\nThe rollout took" in snippet
 
 
 def test_the_index_has_an_explorers_caption_but_not_its_controls(ranking):
     assert "5_deployment" in ranking("highest number of active pods")
     assert ranking("2app") == []  # from the options app:2 and app:broken
+
+
+def test_every_term_finds_the_section_that_its_entry_links_to(search_page, site, places):
+    glossary = (site / GLOSSARY).with_suffix(".html").read_text(encoding="utf-8")
+    entries = BeautifulSoup(glossary, "html.parser").select("dl.glossary > dt")
+    assert len(entries) == (ROOT / GLOSSARY).read_text(encoding="utf-8").count(" See [")
+    for entry in entries:
+        link = urljoin(GLOSSARY, entry.find_next_sibling("dd").select("a")[-1]["href"])
+        assert "#" in link, f"the entry {entry.text} must link to a section"
+        for term in entry.text.removesuffix("#").removesuffix(")").split(" ("):
+            found = places(term, trials(5, full=None))
+            assert link in [re.sub(r"\?.*#", "#", each["href"]) for each in found[:3]], term
+            for each in found:
+                assert each["description"] or has_words(each["snippet"], term), (term, each)
+
+
+def has_words(text, query):
+    """Accept the singular and the plural."""
+    words = set(re.findall(r"[^\W_]+", query.lower())) - english_stopwords
+    return all(re.sub("(?<=...)(s|y)$", "", w) in text.lower() for w in words if not w.isdigit())
+
+
+def test_a_result_opens_and_names_the_section_that_it_quotes(watched):
+    search(watched, "finalizer")
+    result = watched.page.locator("#search-results li").first
+    snippet = result.locator(".context").inner_text()
+    assert snippet.startswith("A finalizer does both.")
+    result.get_by_role("link", name="4. Job > Count each pod exactly once").click()
+    watched.page.wait_for_url("**/4_job.html#count-each-pod-exactly-once")
+    expect(watched.page.locator(":target > h2")).to_be_in_viewport()
+    assert_shown(watched.page, snippet)
+
+
+def assert_shown(page, snippet):
+    visible = " ".join(page.evaluate(VISIBLE_TEXT).split())
+    for line in snippet.splitlines():
+        assert line.strip("… ") in visible, page.url
+
+
+def test_a_question_about_a_term_opens_the_same_section(places):
+    assert places("What's a finalizer?", 1)[0]["href"] == places("finalizer", 1)[0]["href"]
+
+
+def test_a_snippet_has_a_word_whose_stem_is_spelled_differently(places):
+    snippets = [each["snippet"] for each in places("dirty")]
+    assert len(snippets) > 3 and all("dirty" in snippet.lower() for snippet in snippets)
+
+
+def test_a_snippet_has_no_help_of_a_player(places):
+    snippets = str([each["snippet"] for each in places("concurrent workers")])
+    assert "no two workers sync it concurrently" in snippets
+    assert "The keys that workers are syncing" not in snippets
+
+
+@pytest.mark.parametrize(
+    ("query", "link"),
+    [
+        ("--fail-ready", "command_line.html#"),  # a flag and its help are separate blocks
+        ("wiki is down", "26_volumes.html?fold=1#exercises"),  # an answer, below a folded solution
+    ],
+)
+def test_the_section_shows_the_snippet_word_for_word(watched, places, query, link):
+    place = next(each for each in places(query) if link in each["href"])
+    assert has_words(place["snippet"], query)
+    watched.page.goto(watched.origin + place["href"])
+    assert_shown(watched.page, place["snippet"])
+
+
+def test_the_index_is_within_the_budget_of_a_page(site):
+    scripts = "searchindex.js", "_static/search_names.js"
+    assert sum((site / name).stat().st_size for name in scripts) <= PAGE_BUDGET
+
+
+def test_without_a_server_a_term_still_opens_its_section(context, site):
+    watched = Watched(context.new_page(), site.as_uri() + "/")
+    search(watched, "finalizer")
+    link = watched.page.locator("#search-results li > a").first
+    assert link.get_attribute("href") == "book/4_job.html#count-each-pod-exactly-once"

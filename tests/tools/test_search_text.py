@@ -10,3 +10,8 @@ def test_controls_are_left_out_and_only_blocks_end_a_word():
         "<script>code</script><figcaption>Because.</figcaption>"
     )
     assert searchable_text(html).split() == ["Why?", "7", "0", "ConfigMap", "Because."]
+
+
+def test_a_players_help_is_left_out():
+    html = '<figure class="kcm-film"><div class="kcm-about"><p>Help.</p></div></figure>Text.'
+    assert searchable_text(html).split() == ["Text."]

@@ -1,7 +1,7 @@
 """Rank search results: first the page that explains a term, and the API reference last.
 
-Sphinx gives the same score to every page that contains a word. The glossary already says which page
-explains each term, so its links become index entries, which Sphinx ranks highest.
+Sphinx gives the same score to every page that contains a word. The glossary already says which
+section explains each term, so its links become index entries, which Sphinx ranks highest.
 
 Sphinx can find neither a Go function that a page knows only by its Python name, nor a part of a
 Chinese word, and it splits a flag into common words. The search page therefore gets its own list of
@@ -9,6 +9,7 @@ each, which ``search_scorer.js`` reads.
 
 Sphinx also removes HTML tags without leaving a space, so the options 1, 2 and 4 of a menu would
 become the word 124. The index and the snippets therefore omit controls, and keep blocks apart.
+``kcm_quotes.js`` chooses each snippet, and with it the section that the result opens.
 """
 
 from __future__ import annotations
@@ -37,15 +38,22 @@ from kcm_lite.notebook.calls.names import go_functions
 
 GLOSSARY = f"{selection.GLOSSARY}.md"
 ENTRY = re.compile(
-    r"^(?P<term>\S.*)\n  .*See \[[^\]]+\]\((?P<page>[\w./]+)\.\w+\)\.$", re.MULTILINE
+    r"^(?P<term>\S.*)\n  .*See \[[^\]]+\]\((?P<page>[\w./]+)\.\w+(#(?P<slug>[\w-]+))?\)\.$",
+    re.MULTILINE,
 )
 
 CHINESE = re.compile(r"^(?P<term>\S.*)\n  (?P<chinese>[^.]*[\u4e00-\u9fff][^.]*)\.", re.MULTILINE)
 FLAG = re.compile(r"(?<![\w-])--[a-z][\w-]*")
 NAMES = "search_names.js"
 
-CONTROLS = ".kcm-controls, button, form, label, select"
-BLOCKS = "div, figcaption, li, p, pre, summary, td, text, th"
+CONTROLS = ".kcm-controls, .kcm-film, button, form, label, select"
+"""Selects the controls, including the players, whose scripts decide which text they show."""
+UNSEEN = "[hidden], .expanded, annotation, br, desc, noscript, script, style, title"
+MARKS = ".colon, .headerlink, .viewcode-link"
+SOLUTIONS = ".tag_book-version, .tag_solution"
+BLOCKS = (
+    "caption, dd, div, dt, figcaption, h1, h2, h3, h4, h5, h6, li, p, pre, summary, td, text, th"
+)
 """Selects the elements that end a word, including the labels of a drawing."""
 
 
@@ -56,8 +64,11 @@ def index_glossary_terms(app: Sphinx, doctree: nodes.document) -> None:
     if section is None or not glossary.exists():
         return
     app.env.note_dependency(str(glossary))
+    # MyST warns about a link to a heading that does not exist.
+    sections = doctree.findall(nodes.section)
+    anchors = {each["slug"]: each["ids"][0] for each in sections if "slug" in each}
     entries = [
-        ("single", name, "", "main", None)  # with an anchor, a search would list the page twice
+        ("single", name, anchors.get(entry["slug"], ""), "main", None)
         for entry in ENTRY.finditer(glossary.read_text(encoding="utf-8"))
         if normpath(f"{dirname(GLOSSARY)}/{entry['page']}") == app.env.docname
         for name in entry["term"].removesuffix(")").split(" (")  # "PodDisruptionBudget (PDB)"
@@ -119,11 +130,13 @@ def write_names(app: Sphinx, error: Exception | None) -> None:
 def load_names(
     app: Sphinx, pagename: str, templatename: str, context: dict[str, Any], doctree: object
 ) -> None:
-    """Load those lists on the search page, and the selectors for its snippets."""
+    """Load those lists on the search page, and what it needs for its snippets."""
     if pagename != "search":
         return
-    selectors = json.dumps({"controls": CONTROLS, "blocks": BLOCKS})
+    omitted = f"{CONTROLS}, {UNSEEN}, {MARKS}, {SOLUTIONS}"
+    selectors = json.dumps({"omitted": omitted, "blocks": BLOCKS})
     app.add_js_file(None, body=f"var kcmSelectors = {selectors};")
+    app.add_js_file("kcm_quotes.js")
     if Path(app.srcdir, GLOSSARY).exists():
         app.add_js_file(NAMES)
 

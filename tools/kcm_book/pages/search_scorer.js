@@ -24,15 +24,6 @@ if (typeof Search !== "undefined") {
   const stems = (text) => content(text).map((word) => new Stemmer().stemWord(word));
   const { _parseQuery, _performSearch, performTermsSearch } = Search;
 
-  // A snippet omits the same controls as the index. See search.py.
-  Search.htmlToText = (html, anchor) => {
-    const main = new DOMParser().parseFromString(html, "text/html").querySelector('[role="main"]');
-    const root = (anchor && main.querySelector(`[id="${CSS.escape(anchor.slice(1))}"]`)) || main.querySelector("article");
-    for (const part of root.querySelectorAll(`${kcmSelectors.controls}, .headerlink, script, style`)) part.replaceWith(" ");
-    for (const block of root.querySelectorAll(kcmSelectors.blocks)) block.after(" ");
-    return root.textContent;
-  };
-
   // "What is an informer?" searches for "informer", and so does "how do informers work".
   Search._parseQuery = (query) => {
     const words = content(query.replace(/^(how .*) works?\W*$/i, "$1"));
@@ -49,15 +40,21 @@ if (typeof Search !== "undefined") {
     const { docnames, titles, filenames, indexentries } = Search._index;
     const results = new Map(performTermsSearch(terms, excluded).map((result) => [result[0], result]));
     const explains = new Map();
+    const anchors = new Map();
     for (const [entry, places] of Object.entries(indexentries)) {
-      const files = places.filter(([, , isMain]) => isMain).map(([file]) => file);
-      const words = files.length ? stems(entry) : [];
+      const sections = places.filter(([, , isMain]) => isMain);
+      const words = sections.length ? stems(entry) : [];
       if (!words.length || !words.every((word) => terms.has(word))) continue;
-      for (const file of files) explains.set(file, Math.max(explains.get(file) ?? 0, words.length));
+      for (const [file, id] of sections) {
+        explains.set(file, Math.max(explains.get(file) ?? 0, words.length));
+        // "What is a finalizer?" opens the same section as "finalizer".
+        if (id && words.length === terms.size) anchors.set(file, `#${id}`);
+      }
     }
     for (const [file, words] of explains) {
       const page = docnames[file];
       if (!results.has(page)) results.set(page, [page, titles[file], "", null, 0, filenames[file]]);
+      results.get(page)[2] = anchors.get(file) ?? "";
       results.get(page)[4] += 15 * words;
     }
     for (const result of results.values()) {
@@ -128,5 +125,72 @@ if (typeof Search !== "undefined") {
     const isTerm = kcmNames.terms.some(({ term }) => term === query.trim());
     results.splice(isTerm ? -1 : results.length, 0, ...named);
     return results;
+  };
+
+  const pages = new Map();
+  function pageOf(name) {
+    const download = async () => {
+      const response = await fetch(`${document.documentElement.dataset.content_root}${name}.html`);
+      return response.ok ? kcmQuotes.read(await response.text(), kcmSelectors) : undefined;
+    };
+    // A browser cannot fetch from the file system.
+    if (!pages.has(name) && location.protocol !== "file:") pages.set(name, download().catch(() => {}));
+    return pages.get(name);
+  }
+
+  // Returns what to show for a result, or nothing if its page does not show the query's words.
+  async function place([name, title, anchor, description], query, words) {
+    const page = !description && await pageOf(name);
+    if (!page) {
+      const label = new DOMParser().parseFromString(title, "text/html").body.textContent;
+      return { href: `${name}.html${anchor}`, label, description };
+    }
+    const target = page.byId.get(anchor.slice(1));
+    const found = kcmQuotes.quote(target ? [target] : page.sections, words);
+    const { docnames, indexentries } = Search._index;
+    const key = query.trim().toLowerCase();
+    const explanations = Object.hasOwn(indexentries, key) ? indexentries[key].filter(([, , isMain]) => isMain) : [];
+    // A term has to appear as it is. "Finally" has the stem of "finalizer", but says nothing about it.
+    const isMatch = explanations.length ? found?.hasAllWords : found;
+    const explains = explanations.some(([file, id]) => docnames[file] === name && `#${id}` === anchor);
+    const section = isMatch ? found.section : target;
+    if (!section || !(isMatch || explains || !explanations.length)) return undefined;
+    const [top] = page.sections;
+    const fold = isMatch && found.fold >= 0 ? `?fold=${found.fold}` : ""; // for kcm_code.js
+    return {
+      href: `${name}.html${fold}#${section.id}`,
+      label: section === top ? top.title : `${top.title} > ${section.title}`,
+      description: !isMatch && explains ? `explains “${query.trim()}”` : undefined,
+      snippet: isMatch ? found.text : undefined,
+    };
+  }
+
+  // Yields what to show for a query, from the best result to the worst.
+  Search.places = async function* (query) {
+    const parsed = Search._parseQuery(query);
+    const [wanted, terms, , highlighted] = parsed;
+    const stemmer = new Stemmer();
+    const words = [...(highlighted.size ? highlighted : terms)].map((word) => ({ word, stem: stemmer.stemWord(word) }));
+    const seen = new Set();
+    for (const pending of Search._performSearch(...parsed).reverse().map((result) => place(result, wanted, words))) {
+      const found = await pending;
+      const key = found && `${found.href.replace(/\?.*#/, "#")} ${found.description ?? ""}`;
+      if (found && !seen.has(key)) yield { ...found, words };
+      seen.add(key);
+    }
+  };
+
+  // Sphinx would link to the top of each page, before it knows what the snippet quotes.
+  Search.query = async (query) => {
+    const make = (tag, properties) => Object.assign(document.createElement(tag), properties);
+    for await (const { href, label, description, snippet, words } of Search.places(query)) {
+      const item = make("li");
+      item.append(make("a", { href, textContent: label }));
+      if (description) item.append(make("span", { textContent: ` (${description})` }));
+      if (snippet) item.append(make("p", { className: "context", textContent: snippet }));
+      for (const { word } of words) _highlightText(item, word, "highlighted");
+      Search.output.append(item);
+    }
+    _finishSearch(Search.output.childElementCount);
   };
 }

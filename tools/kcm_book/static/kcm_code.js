@@ -15,6 +15,15 @@
   }
   openTarget();
   addEventListener("hashchange", openTarget);
+
+  // A search result that quotes folded text names the fold by its position in the section.
+  function openQuoted() {
+    const position = new URLSearchParams(location.search).get("fold");
+    const section = document.getElementById(location.hash.slice(1));
+    let fold = section?.querySelectorAll("details:not(.kcm-removed-list)")[position]; // the editor adds those
+    for (; fold; fold = fold.parentElement.closest("details")) fold.open = true;
+  }
+  addEventListener("DOMContentLoaded", openQuoted); // after the switch below has set its folds
   addEventListener("beforeprint", () => document.querySelectorAll(".kcm-appendix").forEach((fold) => { fold.open = true; }));
 
   const folds = [...document.querySelectorAll("details.hide.above-input, #supporting-code > details")]

@@ -116,7 +116,9 @@ def _glossary(page: Page) -> Iterator[str]:
     body = page.markdown.partition(":::{glossary}\n")[2].partition(":::")[0]
     entries = [entry.partition("\n") for entry in body.strip().split("\n\n")]
     for term, _, meaning in entries:
-        if not re.fullmatch(r"  [^.]*[\u4e00-\u9fff].* See \[.+\]\(.+\.(ipynb|md)\)\.", meaning):
+        if not re.fullmatch(
+            r"  [^.]*[\u4e00-\u9fff].* See \[.+\]\(.+\.(ipynb|md)(#.+)?\)\.", meaning
+        ):
             yield f"define {term} on one indented line: 'CHINESE TERM. Meaning. See [Page](FILE).'"
     for first, second in pairwise(term for term, _, _ in entries):
         if first.lower() >= second.lower():
