@@ -45,6 +45,7 @@ JOB = {
     "active": (COLOURS["running"], 2, "solid", "active"),
 }
 AGENTS = ("#2a78b5", "#d9822b", "#2f9e62", "#9b6bd1", "#d1495b", "#8d99a8", "#2a9d9d", "#b08d57")
+PATTERNS = ("", "/", ".", "x")
 SETS = ("#8d99a8", "#2a78b5", "#c2571a", "#9b6bd1")
 """Colours of ReplicaSets by age. The oldest is grey, like the naive version in a comparison."""
 MAX_PODS = 120  # rows in the plot of pod states
@@ -184,18 +185,22 @@ def stepped(
 
 def set_sizes(sizes: Sequence[Row], end: float) -> Figure:
     """Plot `kcm_lite.viz.rows.set_sizes`: each Deployment's ReplicaSets as stacked areas."""
-    names, data = _names(sizes, "workload")[:MAX_WORKLOADS], []
+    names = _names(sizes, "workload")[:MAX_WORKLOADS]
+    data: list[dict[str, Any]] = []
     for panel, name in enumerate(names):
         part = [row for row in sizes if row["workload"] == name]
         times = sorted({row["t"] for row in part} | {end})
-        for i, rs in enumerate(_names(part, "set")):
+        for rs in _names(part, "set"):
             known = {row["t"]: row["size"] for row in part if row["set"] == rs}
             size = 0
             points = [(t, size := known.get(t, size)) for t in times]
-            style = {"width": 1, "color": AGENTS[i % len(AGENTS)]}
+            # The panels share a legend, so a color that is used again gets a pattern.
+            reuses, color = divmod(len(data), len(AGENTS))
+            pattern = {"shape": PATTERNS[reuses % len(PATTERNS)]}
+            style = {"width": 1, "color": AGENTS[color]}
             hover = "%{y} desired replicas at %{x:.2f} s<extra>" + rs + "</extra>"
             line = step_line(points, rs, style, hovertemplate=hover, **_axes(panel))
-            data.append(line | {"stackgroup": name})
+            data.append(line | {"stackgroup": name, "fillpattern": pattern})
     return _panels(data, names, end, (row["size"] for row in sizes))
 
 

@@ -201,12 +201,18 @@ def test_a_printed_table_scrolls_on_a_phone_and_a_sentence_wraps(shared_cell):
     cell = shared_cell
     size = cell.page.viewport_size
     cell.page.set_viewport_size({"width": 380, "height": 800})
-    for text, scrolls in ("NAME   READY   ", True), ("Some words. ", False):
+    for text, scrolls in ("NAME   READY   ", True), ("Some words. ", False), ("FAIL  No. ", False):
         cell.run(f"print({text!r} * 6)")
         printed = cell.result.locator("pre")
         assert printed.evaluate("(pre) => pre.scrollWidth > pre.clientWidth") == scrolls
         assert cell.page.evaluate("document.documentElement.scrollWidth") <= 380
     cell.page.set_viewport_size(size)
+
+
+def test_a_double_click_does_not_stop_its_own_run(shared_cell):
+    shared_cell.code.fill("6 * 7")
+    shared_cell.button("Run").dblclick()
+    assert shared_cell.output() == "42\n"
 
 
 def test_stop_ends_an_infinite_loop(shared_cell):

@@ -1,5 +1,6 @@
 """Python in the page: a pasted manifest is simulated without a kernel or another site."""
 
+import re
 from pathlib import Path
 
 import pytest
@@ -112,8 +113,19 @@ def test_the_reader_chooses_the_workload_and_the_container(page):
     run(page)
     says(page.locator(".kcm-answer"), "=log=registry.example/shop:2 --target=deployment/api")
     assert page.locator(".kcm-old").count() == 0
+    headline = "Deployment/api: container log, image log:1 → registry.example/shop:2"
+    expect(page.locator(".kcm-verdict").first).to_have_text(headline)
     page.get_by_label("Your manifest").fill(MANIFEST)
     expect(page.get_by_label("Workload")).to_be_hidden()
+
+
+def test_a_double_click_runs_the_form(page):
+    page.get_by_label("Your manifest").fill(MANIFEST.replace("pasted", "twice"))
+    # The page clicks, because on a busy machine Playwright's second click could come late.
+    twice = "async (b) => { b.click(); await new Promise((go) => setTimeout(go)); b.click(); }"
+    page.get_by_role("button", name="Run it here").evaluate(twice)
+    expect(page.locator(".kcm-go [role=status]")).to_have_text(re.compile("Done|Stopped"))
+    assert "Deployment/twice finished" in page.locator(".kcm-answer").inner_text()
 
 
 def test_the_form_is_kept_only_for_its_tab(watched):

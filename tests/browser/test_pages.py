@@ -126,6 +126,22 @@ def test_a_table_with_many_columns_is_readable_on_a_phone(phone):
     assert "what it does" in description.evaluate("(td) => getComputedStyle(td, ':before').content")
 
 
+def test_a_phone_wraps_the_sentences_of_the_rules(phone):
+    phone.page.goto(f"{phone.origin}book/3_replicaset.html")
+    rules = phone.page.locator(".cell_output pre", has_text="ok    A new pod is a copy")
+    assert rules.evaluate("(pre) => 0 < pre.scrollWidth && pre.scrollWidth <= pre.clientWidth")
+    assert phone.page.locator(".cell_output pre.kcm-table").count()  # tables still scroll
+
+
+def test_the_label_of_a_labs_plot_follows_its_sliders(watched):
+    watched.page.goto(f"{watched.origin}book/5_deployment.html")
+    lab = watched.page.locator("#ask-your-own-question .kcm-explorer")
+    lab.get_by_role("slider", name="surge").press("End")
+    label = lab.locator(".kcm-plot").get_attribute("aria-label")
+    assert label.startswith("Pods in a rollout. Settings: surge 10, shutdown 10. Last values: ")
+    assert len(re.findall(r", pods \d+ at ", label)) == 3
+
+
 def test_sources_on_a_phone(phone: Watched, site: Path) -> None:
     """The highlighted source of each module, which a reference links to."""
     paths = [path for path in built_pages(site) if path.startswith("_modules/")]

@@ -527,15 +527,34 @@ def test_pages_of_source_code_share_their_navigation() -> None:
         ("First.", "First.", {"caption": "Second."}, "Second."),
         ("Pods over time.", "First.", {"caption": "Second."}, "Pods over time. Second."),
         ("Pods over time.", "Always.", {}, "Pods over time."),
-        ("It takes 10 s", "Always.", {}, "It takes 20 s"),
+        ("It takes 10 s", "Always.", {}, "It takes 20 s. Settings: pods 2."),
     ],
 )
 def test_a_plots_alternative_text_follows_its_explorer(alt, caption, point, expected):
     spec = {
         "alt": alt,
         "caption": caption,
-        "controls": [{"options": ["1", "2"], "start": 0}],
+        "controls": [{"label": "pods", "options": ["1", "2"], "start": 0}],
         "layouts": [{"title": {"text": f"It takes {seconds} s"}} for seconds in (10, 20)],
         "points": [{"layout": 0}, {"layout": 1, **point}],
     }
-    assert cells.alt_text(spec, spec["points"][1]) == expected
+    assert cells.alt_text(spec, 1) == expected
+
+
+@pytest.mark.slow
+def test_a_labs_alternative_text_has_the_settings_and_each_lines_last_value():
+    import pandas as pd
+    import plotly.express as px
+
+    from kcm_lite.viz.explorer import Explorer
+
+    def build(surge, lag):
+        table = pd.DataFrame({"active": [1, surge, 10 * surge], "ready": [0, lag, None]})
+        labels = {"value": "pods", "variable": "", "index": "second"}
+        return px.line(table, labels=labels, title="Pods").add_heatmap(x=[1], y=[1], z=[[1]])
+
+    spec = Explorer(build, {"surge": [1, 2], "lag": [0.1, 0.25, 3]}, alt="Pods").static_spec()
+    assert cells.alt_text(spec, 4) == (
+        "Pods. Settings: surge 2, lag 0.25. "
+        "Last values: active, pods 20 at second 2; ready, pods 0.25 at second 1."
+    )

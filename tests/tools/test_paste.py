@@ -42,6 +42,48 @@ def test_a_before_and_an_after_are_an_upgrade():
     assert problem.startswith("New version: document 1, line 2")
 
 
+@pytest.mark.parametrize(
+    ("fields", "change"),
+    [
+        ({"image": "app:2"}, "container app, image app:1 → app:2"),
+        (
+            {"image": "e:2", "container": "istio-proxy"},
+            "container istio-proxy, image envoy:1 → e:2",
+        ),
+        ({"scale": "3"}, "replicas 2 → 3"),
+        ({"image": "app:2", "scale": "0"}, "container app, image app:1 → app:2; replicas 2 → 0"),
+    ],
+)
+def test_the_answer_leads_with_what_changed(fields, change):
+    manifest = joined(deployment(2), WITH_SIDECAR, job(), autoscaler())
+    found = ask(manifest, workload="deployment/api", **fields)
+    assert found["changes"] == [[f"Deployment/api: {change}"]]
+    assert found["verdicts"][0][0].startswith("Deployment/api ")
+
+
+@pytest.mark.parametrize("count", [2, 6])
+def test_each_replica_set_has_its_own_look_in_the_legend(count):
+    before = joined(*(WITH_SIDECAR | {"metadata": {"name": f"api-{i}"}} for i in range(count)))
+    found = ask(before, after=before.replace("app:1", "app:2"))
+    (areas,) = (each["figure"]["data"] for each in found["pictures"] if each["key"] == "sizes")
+    assert len({area["line"]["color"] for area in areas[:8]}) == len(areas[:8])
+    assert len({(area["line"]["color"], str(area["fillpattern"])) for area in areas}) == 2 * count
+
+
+def test_a_new_version_names_its_images_below_the_headline():
+    before = joined(deployment(2), WITH_SIDECAR)
+    found = ask(before, after=before.replace("envoy:1", "envoy:2"))
+    assert found["changes"][2:] == [
+        ["Deployment/api: container istio-proxy, image envoy:1 → envoy:2"]
+    ]
+    assert found["verdicts"][0][0].startswith("Deployment/api finished")
+
+
+def test_a_controllers_own_scaling_is_no_change():
+    found = ask(joined(deployment(1), autoscaler(minReplicas=3)))
+    assert found["changes"] == [] and "(3 desired)" in str(found["verdicts"])
+
+
 def test_the_headline_of_a_failed_upgrade_names_no_flag():
     found = ask(MANIFEST, after=MANIFEST.replace("shop:1", "shop:2"), neverReady="100%")
     assert found["changes"][0][0] == "FAILED: “New version” causes 1 regression"

@@ -17,6 +17,7 @@ from typing import Any
 
 import msgspec
 
+from kcm_book.browser.paste_edits import edits_of
 from kcm_book.browser.paste_form import AFTER, FILE, Form, choices, in_words_of_form, options
 from kcm_lite.api.codec.yaml import ManifestError
 from kcm_lite.api.kinds.releases import RELEASE_OPTION, using
@@ -90,6 +91,9 @@ def _answer(arguments: Namespace, reworded: Callable[[str], str]) -> dict[str, A
     problems = result.reasons
     problems += [f"{why}: {text}" for why, texts in result.others.items() for text in texts]
     changes = [[change.line, *change.facts] for change in changes_of(run.cluster)]
+    edits = edits_of(run.cluster.trace, found)
+    changes += [[line] for line in edits.values()]
+    changed_first = sorted(found, key=lambda outcome: outcome.ref not in edits)
     if result.headline:
         # The command's headline names the checks of --fail-on, which the form does not have.
         headline = result.headline if arguments.fail_on else _headline(result)
@@ -97,7 +101,7 @@ def _answer(arguments: Namespace, reworded: Callable[[str], str]) -> dict[str, A
     remarks = [*findings(run, found), *(line for part in notes(run) for line in part)]
     return {
         "changes": [[*map(reworded, change)] for change in changes],
-        "verdicts": [[*map(reworded, [answer.line, *answer.facts])] for answer in found],
+        "verdicts": [[*map(reworded, [answer.line, *answer.facts])] for answer in changed_first],
         "notes": [*map(reworded, remarks)],
         "pictures": [picture._asdict() for picture in pictures(run)],
         "timeline": [[stamp(line.t), reworded(line.text)] for line in lines[:MOST_LINES]],

@@ -13,6 +13,7 @@ from myst_nb.sphinx_ import HideCodeCellNode
 from nbformat import NotebookNode
 from sphinx.transforms.post_transforms import SphinxPostTransform
 
+from kcm_book.pages import plot_values
 from kcm_book.pages.folding import EXPORT, summary
 from kcm_book.reference import go_names
 from kcm_lite.notebook.calls.names import GoFunction
@@ -165,7 +166,7 @@ def figure_html(figure: dict[str, Any]) -> str:
 def explorer_html(spec: dict[str, Any]) -> str:
     """An Explorer: labelled controls, the plot, the readout and the caption."""
     controls = "".join(control_html(control) for control in spec["controls"])
-    points = [{**point, "alt": alt_text(spec, point)} for point in spec["points"]]
+    points = [{**point, "alt": alt_text(spec, i)} for i, point in enumerate(spec["points"])]
     spec = {**spec, "template": slim(spec["template"]), "points": points}
     first = starting_point(spec)
     height = spec["layouts"][first["layout"]].get("height") if "layout" in first else None
@@ -183,18 +184,20 @@ def explorer_html(spec: dict[str, Any]) -> str:
     )
 
 
-def alt_text(spec: dict[str, Any], point: dict[str, Any]) -> str:
+def alt_text(spec: dict[str, Any], position: int) -> str:
     """Describe an Explorer's plot at one point. ``spec["alt"]`` can state the starting result."""
 
     def title(point: dict[str, Any]) -> str:
         layout = spec["layouts"][point["layout"]] if "layout" in point else {}
         return str(layout.get("title", {}).get("text", ""))
 
-    alt = spec["alt"]
+    alt, point = spec["alt"], spec["points"][position]
     if alt == spec["caption"]:
         return str(point.get("caption", alt)) or "Figure"
     if alt == title(starting_point(spec)):
         alt = title(point)
+        if "layout" in point and "caption" not in point:  # a title can be the same at every point
+            alt = f"{alt.removesuffix('.')}. {plot_values.describe(spec, position)}"
     return f"{alt} {point.get('caption', '')}".strip() or "Figure"
 
 

@@ -23,8 +23,9 @@
   };
 
   const OUTPUT = ".cell_output, .highlight-console, .highlight-text, .highlight-none";
-  // A table scrolls on a phone, because wrapping would mix up its columns.
-  window.kcmHasColumns = (text) => /\S {2,}\S/.test(text);
+  // A table scrolls on a phone, because wrapping would mix up its columns. A list of rules has sentences.
+  const RULE = /^(ok {4}|FAIL {2})\S/m;
+  window.kcmHasColumns = (text) => /\S {2,}\S/.test(text) && !RULE.test(text);
   for (const pre of document.querySelectorAll("article div.highlight pre:not(:has(a))")) {
     pre.classList.toggle("kcm-table", Boolean(pre.closest(OUTPUT)) && window.kcmHasColumns(pre.textContent));
     window.kcmSplitLines(pre);

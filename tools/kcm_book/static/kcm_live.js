@@ -126,6 +126,12 @@
   // A button that runs something, and stops it while it runs.
   function runner(button, status, work) {
     const name = button.textContent;
+    // The second half of a double click would undo the first.
+    button.addEventListener("click", (event) => {
+      if (event.detail < 2) return;
+      event.preventDefault();
+      event.stopImmediatePropagation();
+    }, { capture: true });
     return async () => {
       if (button.dataset.runs) return stop("Stopped.");
       if (location.protocol === "file:") {

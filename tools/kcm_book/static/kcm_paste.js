@@ -3,6 +3,7 @@
   "use strict";
   const { ask, isIdle, load, runner, loadOnTouch, make, makePlot, clear } = window.kcmLive;
   const OLD = "You have changed the form since this result. Run it again.";
+  const DOUBLE_CLICK = 500; // milliseconds
   const small = matchMedia("(max-width: 600px)");
 
   function picture({ heading, caption, figure }) {
@@ -127,7 +128,8 @@
     }
     follow();
 
-    const run = runner(form.querySelector(".kcm-go button"), form.querySelector("[role=status]"), async (started) => {
+    const button = form.querySelector(".kcm-go button");
+    const run = runner(button, form.querySelector("[role=status]"), async (started) => {
       clear(answer); // if this run is stopped, the previous result must not look like its own
       document.dispatchEvent(new CustomEvent("kcm-draw"));
       load({ does: "manifest" });
@@ -138,9 +140,17 @@
       follow(); // the reader can type during a run
       return found.problems && "This does not run:";
     });
-    form.addEventListener("submit", (event) => {
+    // The button becomes Stop, which ignores a quick second click, tap or Enter.
+    form.addEventListener("submit", async (event) => {
       event.preventDefault();
-      run();
+      if (button.hasAttribute("aria-disabled")) return;
+      if (button.dataset.runs) return run();
+      const enable = () => button.removeAttribute("aria-disabled");
+      button.setAttribute("aria-disabled", "true");
+      const timer = setTimeout(enable, DOUBLE_CLICK);
+      await run();
+      clearTimeout(timer);
+      enable();
     });
   }
 
