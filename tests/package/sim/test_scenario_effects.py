@@ -95,6 +95,12 @@ def test_a_fault_must_fire_unless_that_is_uncertain(fault, reason):
     assert reason in failed["faults[0]"] if reason else not failed
 
 
+@pytest.mark.parametrize(("verb", "is_write"), [("delete", True), ("get", False), ("list", False)])
+def test_only_a_fault_for_writes_suggests_a_writes_assertion(verb, is_write):
+    failed = failures(faults=[NO_DELETES | {"verb": verb, "at": 10}])
+    assert ("assert with writes" in failed["faults[0]"]) == is_write
+
+
 def test_a_fault_among_the_actions_must_fire_too():
     action = {"at": 5, "do": "callError", "error": "internal", "resource": "jobs"}
     assert [*failures(actions=[{"at": 1, "do": "crashManager"}, action])] == ["actions[1]"]

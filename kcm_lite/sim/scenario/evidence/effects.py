@@ -99,7 +99,7 @@ def _unfired_faults(cluster: Cluster, scenario: Scenario) -> Iterator[Outcome]:
             reason = "the run ended before the fault started; start it earlier, or increase until"
         else:
             reason = "the fault affected nothing; correct its keys or its time"
-            if hasattr(fault, "verb"):
+            if getattr(fault, "verb", "get") not in ("get", "list"):  # no assertion counts reads
                 reason += ", or assert with writes and count: 0 that its request never occurs"
         text = f"{fault.fault} at {stamp(fault.at)}"
         yield _failure(where, text, min(fault.at, cluster.now), reason)
