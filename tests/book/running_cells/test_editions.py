@@ -302,9 +302,9 @@ def test_git_merges_edits_to_adjacent_cells(tmp_path):
     assert (tmp_path / "a").read_text() == encoded("a", "b")
 
 
-def test_current_notebooks_need_no_released_edition(monkeypatch, tmp_path):
+def test_current_notebooks_need_no_released_edition(monkeypatch):
     monkeypatch.delattr(editions, "released")
-    assert opened(tmp_path, 9)[0].cells == read_cells()
+    assert opened(FOLDER, 9)[0].cells == read_cells()
 
 
 @pytest.mark.parametrize("release", evenly_spaced(RELEASES, usual=2))
