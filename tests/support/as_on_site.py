@@ -24,7 +24,7 @@ class OtherLibraries:
 
 
 def run(request):
-    from kcm_book.browser import in_lesson
+    from kcm_book.in_pyodide import in_lesson
 
     items = []
     asyncio.run(in_lesson.run(json.dumps(request), lambda item: items.append(json.loads(item))))
@@ -36,7 +36,7 @@ if __name__ == "__main__":
     # The site omits the package's __init__.py, which needs Sphinx.
     sys.modules["kcm_book"] = ModuleType("kcm_book")
     sys.modules["kcm_book"].__path__ = [str(Path(__file__).parents[2] / "tools/kcm_book")]
-    from kcm_book.browser import warm_up
+    from kcm_book.in_pyodide import warm_up
 
     list(warm_up.cell())
     with multiprocessing.get_context("fork").Pool(1, maxtasksperchild=1) as pool:

@@ -17,7 +17,7 @@ import pytest
 from sphinx.errors import ExtensionError
 
 from kcm_book.assets import bundle, npm, runtime
-from kcm_book.browser import in_cell
+from kcm_book.in_pyodide import in_cell
 from tests.support.tools import build_book, code, lay_book, text
 
 pytestmark = pytest.mark.slow
@@ -93,8 +93,8 @@ def test_the_site_gets_the_runtime_and_the_archives(
         "kcm_lite/sim/__init__.py",
         "kcm_lite/examples/web.yaml",
         "msgspec/__init__.py",
-        "kcm_book/browser/in_page.py",
-        "kcm_book/browser/analysis/questions.py",
+        "kcm_book/in_pyodide/in_page.py",
+        "kcm_book/in_pyodide/analysis/questions.py",
     }
     assert {*needed, "yaml/__init__.py"} <= {*names}
     assert not [name for name in names if "__pycache__" in name or name.startswith("yaml/_yaml")]

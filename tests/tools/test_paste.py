@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kcm_book.browser import in_page, paste_form
+from kcm_book.in_pyodide import in_page, paste_form
 from tests.support.manifests import autoscaler, deployment, job, stateful_set
 from tests.support.simulate import edited, pod_spec
 from tests.support.tools import ROOT

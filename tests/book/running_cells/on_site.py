@@ -3,7 +3,7 @@
 import asyncio
 import json
 
-from kcm_book.browser import in_chapter
+from kcm_book.in_pyodide import in_chapter
 
 
 def run(*cells, settings=None, old=None, **drafts):

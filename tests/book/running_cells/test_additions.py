@@ -6,7 +6,7 @@ import logging
 
 import pytest
 
-from kcm_book.browser import in_chapter, in_lesson
+from kcm_book.in_pyodide import in_chapter, in_lesson
 from kcm_lite.workbook.cells import Cell
 from tests.book.running_cells.on_site import run
 from tests.book.running_cells.support import BOOK

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from kcm_book.browser.analysis import questions
+from kcm_book.in_pyodide.analysis import questions
 from kcm_book.pages import folding, part_one, part_two
 from kcm_lite.workbook.cells import read_cells
 from kcm_lite.workbook.edits import header, with_drafts

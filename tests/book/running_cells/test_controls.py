@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 import pytest
 
-from kcm_book.browser.examples import prerequisites
+from kcm_book.in_pyodide.examples import prerequisites
 from kcm_lite.notebook import Control, Plot, explore
 from kcm_lite.notebook.chapter import figures
 from kcm_lite.workbook.cells import read_cells

@@ -4,7 +4,7 @@ import ast
 
 import pytest
 
-from kcm_book.browser.examples import prerequisites
+from kcm_book.in_pyodide.examples import prerequisites
 from kcm_lite.workbook.cells import Cell
 from kcm_lite.workbook.edits import with_drafts
 

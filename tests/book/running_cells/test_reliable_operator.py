@@ -6,7 +6,7 @@ import zipfile
 
 import pytest
 
-from kcm_book.browser.examples import shared_names
+from kcm_book.in_pyodide.examples import shared_names
 from kcm_book.releases import archive
 from kcm_lite.workbook.cells import NOTEBOOKS, code_of, read_cells
 from tests.book.running_cells.on_site import run

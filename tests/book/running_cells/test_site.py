@@ -11,8 +11,8 @@ import zipfile
 
 import pytest
 
-from kcm_book.browser import in_chapter
 from kcm_book.execution import inputs
+from kcm_book.in_pyodide import in_chapter
 from kcm_book.pages import folding, part_one
 from kcm_lite.notebook.downloads import library
 from kcm_lite.sim import sandbox

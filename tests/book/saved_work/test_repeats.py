@@ -7,8 +7,8 @@ from collections import Counter
 
 import pytest
 
-from kcm_book.browser import repeating
-from kcm_book.browser.drafts import Drafts
+from kcm_book.in_pyodide import repeating
+from kcm_book.in_pyodide.drafts import Drafts
 from kcm_lite.notebook.downloads import download
 from kcm_lite.workbook.cells import NOTEBOOKS
 from kcm_lite.workbook.edits import replacements, with_drafts

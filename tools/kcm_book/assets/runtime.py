@@ -42,7 +42,7 @@ from kcm_lite.sim.manifests import examples
 from kcm_lite.workbook import editions, outlines
 
 HERE = Path(__file__).parent
-BROWSER = HERE.with_name("browser")
+IN_PYODIDE = HERE.with_name("in_pyodide")
 FOLDER = "_static/live"  # of the site
 
 PYODIDE = npm.Package(
@@ -176,7 +176,7 @@ def pack(wheel: Path, target: Path) -> None:
             *ours.items(),
             *_files(reader, reader.glob("*.py")),
             # Without its __init__.py, which needs Sphinx, kcm_book is a namespace package.
-            *_files(BROWSER.parent, BROWSER.rglob("*.py")),
+            *_files(IN_PYODIDE.parent, IN_PYODIDE.rglob("*.py")),
         ]:
             archive.write(path, name)
         changed = mirrors.PRECOMPUTED.relative_to(package.parent).as_posix()

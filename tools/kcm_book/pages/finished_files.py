@@ -8,7 +8,7 @@ from pathlib import Path
 from docutils import nodes
 from sphinx.transforms.post_transforms import SphinxPostTransform
 
-from kcm_book.browser.analysis import listing
+from kcm_book.in_pyodide.analysis import listing
 from kcm_book.pages import part_one
 from kcm_lite.workbook.modules import assemble
 

@@ -101,7 +101,7 @@
 
   const isIdle = () => Boolean(worker) && percent === undefined && !waiting.size;
 
-  // Asks kcm_book.browser.analysis. There is no answer unless Python is idle, because a run may never end.
+  // Asks kcm_book.in_pyodide.analysis. There is no answer unless Python is idle, because a run may never end.
   async function query(question) {
     if (!isIdle()) return undefined;
     const id = ++count;

@@ -115,7 +115,7 @@ async function start(names) {
   if (unpacked.has("sources.zip")) python.runPython(USE_SOURCES);
   python.runPython(`import sys; sys.path.insert(0, "${FOLDER}")`);
   for (const name of names) delete modules[name];
-  python.pyimport("kcm_book.browser.on_demand").install(JSON.stringify(modules), FOLDER, (name) => unpack(python, name, archiveNow(name)));
+  python.pyimport("kcm_book.in_pyodide.on_demand").install(JSON.stringify(modules), FOLDER, (name) => unpack(python, name, archiveNow(name)));
   return python;
 }
 
@@ -132,7 +132,7 @@ const does = {
     if (needsEditions) await unpackOnce(python, "editions.zip");
     if (needsLibrary) python.FS.writeFile(`${FOLDER}/kcm_lite/library.zip`, new Uint8Array(await archive("library.whl")));
     await zonesFor(python, request);
-    return python.pyimport("kcm_book.browser.in_chapter").run(request, sendTo(id));
+    return python.pyimport("kcm_book.in_pyodide.in_chapter").run(request, sendTo(id));
   },
   async work(python, { files: blobs, paths, notes }) {
     await Promise.all(["editions.zip", "outlines.zip"].map((name) => unpackOnce(python, name)));
@@ -140,7 +140,7 @@ const does = {
     python.FS.mkdirTree(CHOSEN);
     python.FS.mount(python.FS.filesystems.WORKERFS, { blobs }, CHOSEN);
     try {
-      return python.pyimport("kcm_book.browser.saved_work").read(paths.map((path) => `${CHOSEN}/${path}`), notes);
+      return python.pyimport("kcm_book.in_pyodide.saved_work").read(paths.map((path) => `${CHOSEN}/${path}`), notes);
     } finally {
       python.FS.unmount(CHOSEN);
     }
@@ -148,23 +148,23 @@ const does = {
   async cell(python, { id, code, exported, lesson }) {
     if (lesson) {
       await zonesFor(python, lesson);
-      return python.pyimport("kcm_book.browser.in_lesson").run(lesson, sendTo(id));
+      return python.pyimport("kcm_book.in_pyodide.in_lesson").run(lesson, sendTo(id));
     }
     await zonesFor(python, exported + code);
-    return python.pyimport("kcm_book.browser.in_cell").run(code, exported, sendTo(id));
+    return python.pyimport("kcm_book.in_pyodide.in_cell").run(code, exported, sendTo(id));
   },
   async manifest(python, { fields }) {
     await zonesFor(python, fields.manifest + fields.after);
-    return JSON.parse(python.pyimport("kcm_book.browser.in_page").answer(JSON.stringify(fields)));
+    return JSON.parse(python.pyimport("kcm_book.in_pyodide.in_page").answer(JSON.stringify(fields)));
   },
-  workloads: (python, { fields }) => JSON.parse(python.pyimport("kcm_book.browser.in_page").workloads(JSON.stringify(fields))),
+  workloads: (python, { fields }) => JSON.parse(python.pyimport("kcm_book.in_pyodide.in_page").workloads(JSON.stringify(fields))),
 };
 
 let hasRequest = false;
 
 // The first step imports what every run needs. The others are left out once a run is waiting.
 async function warmUp(python, { does: kind, request }) {
-  const steps = python.pyimport("kcm_book.browser.warm_up")[kind](...(request ? [request] : []));
+  const steps = python.pyimport("kcm_book.in_pyodide.warm_up")[kind](...(request ? [request] : []));
   for (const _ of steps) {
     await new Promise((resolve) => setTimeout(resolve)); // lets a message in
     if (hasRequest) break;
@@ -199,7 +199,7 @@ async function load(message) {
 // A failed analysis leaves Python usable, so it must not end the reader's next run.
 function answer(python, question) {
   try {
-    return JSON.parse(python.pyimport("kcm_book.browser.analysis.questions").answer(question));
+    return JSON.parse(python.pyimport("kcm_book.in_pyodide.analysis.questions").answer(question));
   } catch (error) {
     if (error.pyodide_fatal_error) throw error;
     console.error(error);

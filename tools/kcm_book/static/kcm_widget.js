@@ -79,7 +79,7 @@
         [this.#controls[i].label, this.#controls[i].options[field.selectedIndex ?? field.value]]));
     }
 
-    // The part of a request that is about the controls. See kcm_book.browser.in_chapter.
+    // The part of a request that is about the controls. See kcm_book.in_pyodide.in_chapter.
     get choices() {
       const unmoved = this.#controls.filter(({ label }) => !this.#moved.has(label));
       return { settings: this.#settings, initial: Object.fromEntries(unmoved.map((control) => [control.label, initialOf(control)])) };

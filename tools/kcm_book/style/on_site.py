@@ -14,7 +14,7 @@ from dataclasses import replace
 from functools import cache
 from types import CodeType
 
-from kcm_book.browser.examples import prerequisites
+from kcm_book.in_pyodide.examples import prerequisites
 from kcm_book.page_lists import ROOT
 from kcm_book.pages.part_one import is_runnable
 from kcm_book.style.book import tree_of

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 
 import yaml
 
-from kcm_book.browser.in_lesson import as_example
 from kcm_book.export.tangle import files_of, order_problems
+from kcm_book.in_pyodide.in_lesson import as_example
 from kcm_book.pages.part_two import is_lesson
 from kcm_book.reference import go_names
 from kcm_book.style import on_site

@@ -2,7 +2,7 @@
 
 /**
  * @import { Draft } from "../work/store.mjs"
- * @typedef {Record<string, any>} Item A piece of output. See kcm_book.browser.in_chapter.
+ * @typedef {Record<string, any>} Item A piece of output. See kcm_book.in_pyodide.in_chapter.
  * @typedef {{ does: string, request: string }} Message
  * @typedef {{
  *   root: HTMLElement, toolbar: HTMLElement, status: HTMLElement, notice: HTMLElement, result: HTMLElement,

@@ -12,7 +12,7 @@ import { revert } from "./revert.mjs";
  * @import { Draft } from "../work/store.mjs"
  * @import { Work } from "../work/work.mjs"
  * @typedef {{ id: string, from: string, to: string, before?: Draft }} Step What a repeat has done to one cell, and the draft that it had.
- * @typedef {object} ByHand An edit that cannot be merged. See kcm_book.browser.repeating.
+ * @typedef {object} ByHand An edit that cannot be merged. See kcm_book.in_pyodide.repeating.
  * @property {string} id
  * @property {string} name
  * @property {string} lines

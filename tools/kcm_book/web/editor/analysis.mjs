@@ -1,4 +1,4 @@
-// Asks kcm_book.browser.analysis about an editor's code.
+// Asks kcm_book.in_pyodide.analysis about an editor's code.
 import { ensureSyntaxTree, syntaxTree } from "@codemirror/language";
 import { Facet } from "@codemirror/state";
 import { draftsOf, page } from "./page.mjs";

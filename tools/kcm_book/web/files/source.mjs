@@ -4,7 +4,7 @@ import { draftsOf, page } from "../editor/page.mjs";
 import { isVisible } from "./visible.mjs";
 
 /**
- * See kcm_book.browser.analysis.listing.
+ * See kcm_book.in_pyodide.analysis.listing.
  * @typedef {{cell: string, chapter: number}} Address
  * @typedef {{name: string, text: string, edited: boolean, mine: number[], lines: Record<string, number>, links: Record<string, Address>}} File
  * @typedef {{files: File[], broken: (Address & {reason: string})[]}} Listing

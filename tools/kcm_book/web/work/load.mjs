@@ -12,7 +12,7 @@ import { bodyOf, cellOf, fromRawCell, headerOf, isSameText, sourceOf, withSource
  * @import { Draft } from "./store.mjs"
  * @import { Work } from "./work.mjs"
  * @typedef {Note & { body: string, isUnused: boolean, release: string }} Found An edited cell with its text. The body has no directive.
- * @typedef {{ error?: string, cells: Found[], warnings: string[] }} Result What kcm_book.browser.saved_work returns.
+ * @typedef {{ error?: string, cells: Found[], warnings: string[] }} Result What kcm_book.in_pyodide.saved_work returns.
  * @typedef {{ key: string, id: string, draft: Draft }} Edit
  */
 

@@ -35,7 +35,7 @@ export class Run {
     this.drafts = work.draftsInUse();
   }
 
-  /** @param {Record<string, any>} item A piece of output. See kcm_book.browser.in_chapter. */
+  /** @param {Record<string, any>} item A piece of output. See kcm_book.in_pyodide.in_chapter. */
   record({ uses, groups, verdict, traceback, obstacle, text, warning }) {
     this.#output += text ?? warning ?? traceback ?? "";
     if (obstacle) this.#hasObstacle = true;

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import Any
 
-from kcm_book.browser.drafts import REMEDY, Drafts
+from kcm_book.in_pyodide.drafts import REMEDY, Drafts
 from kcm_lite.notebook.package import loading
 from kcm_lite.notebook.updates import trial
 from kcm_lite.workbook.cells import CHAPTERS, MANAGER_CHAPTERS, Cell, CellError

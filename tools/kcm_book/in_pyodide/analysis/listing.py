@@ -8,8 +8,8 @@ from difflib import SequenceMatcher
 from functools import lru_cache
 from typing import Any
 
-from kcm_book.browser.analysis.repair import statements_in
-from kcm_book.browser.analysis.scopes import Scope, class_members
+from kcm_book.in_pyodide.analysis.repair import statements_in
+from kcm_book.in_pyodide.analysis.scopes import Scope, class_members
 from kcm_lite.notebook.package import toolkit
 from kcm_lite.workbook.cells import OPERATOR_CHAPTERS, Cell, CellError, chapters_up_to
 from kcm_lite.workbook.edits import with_drafts

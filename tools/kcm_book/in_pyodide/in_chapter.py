@@ -15,10 +15,10 @@ from typing import Any
 
 import msgspec
 
-from kcm_book.browser import additions, in_cell, repeating, verdicts
-from kcm_book.browser.drafts import Drafts
-from kcm_book.browser.examples import shared_names
-from kcm_book.browser.experiments import SiteNotices, changes_in_other_cells
+from kcm_book.in_pyodide import additions, in_cell, repeating, verdicts
+from kcm_book.in_pyodide.drafts import Drafts
+from kcm_book.in_pyodide.examples import shared_names
+from kcm_book.in_pyodide.experiments import SiteNotices, changes_in_other_cells
 from kcm_lite.notebook.chapter import blanks, figures
 from kcm_lite.notebook.chapter.notices import Notices
 from kcm_lite.notebook.chapter.workspace import Workspace

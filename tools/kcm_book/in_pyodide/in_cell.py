@@ -19,8 +19,8 @@ from contextlib import contextmanager, redirect_stderr, redirect_stdout
 from types import ModuleType
 from typing import Any
 
-from kcm_book.browser.additions import Step, statements_of
-from kcm_book.browser.effects import Effects
+from kcm_book.in_pyodide.additions import Step, statements_of
+from kcm_book.in_pyodide.effects import Effects
 from kcm_lite.notebook import answers, live, plots
 from kcm_lite.notebook.calls import show as calls
 from kcm_lite.viz.workloads import output as workloads

@@ -12,12 +12,12 @@ from dataclasses import asdict
 from functools import cache
 from typing import Any
 
-from kcm_book.browser import in_lesson
-from kcm_book.browser.analysis import descriptions, listing, problems
-from kcm_book.browser.analysis.context import Context, in_first_part, in_second_part
-from kcm_book.browser.analysis.inference import Inference
-from kcm_book.browser.analysis.repair import indentation, statements_in
-from kcm_book.browser.analysis.scopes import Binding, Scope
+from kcm_book.in_pyodide import in_lesson
+from kcm_book.in_pyodide.analysis import descriptions, listing, problems
+from kcm_book.in_pyodide.analysis.context import Context, in_first_part, in_second_part
+from kcm_book.in_pyodide.analysis.inference import Inference
+from kcm_book.in_pyodide.analysis.repair import indentation, statements_in
+from kcm_book.in_pyodide.analysis.scopes import Binding, Scope
 from kcm_lite.workbook.cells import Cell, last_needed, read_cells
 from kcm_lite.workbook.edits import with_drafts
 

@@ -14,7 +14,7 @@ from dataclasses import replace
 from functools import cache
 from typing import Any
 
-from kcm_book.browser import additions, in_cell
+from kcm_book.in_pyodide import additions, in_cell
 from kcm_lite.notebook import live
 from kcm_lite.notebook.live.source import parse
 from kcm_lite.workbook.cells import Cell

@@ -8,9 +8,9 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
-from kcm_book.browser.additions import offered
-from kcm_book.browser.analysis.repair import statements_in
-from kcm_book.browser.analysis.scopes import Binding, Function, Scope
+from kcm_book.in_pyodide.additions import offered
+from kcm_book.in_pyodide.analysis.repair import statements_in
+from kcm_book.in_pyodide.analysis.scopes import Binding, Function, Scope
 from kcm_lite.notebook.package import toolkit
 from kcm_lite.workbook.cells import OPERATOR_CHAPTERS, Cell, chapters_up_to, last_needed
 from kcm_lite.workbook.modules import parse

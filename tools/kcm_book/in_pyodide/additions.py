@@ -22,8 +22,8 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
-from kcm_book.browser.effects import Effects, inputs, root
-from kcm_book.browser.examples import is_shared, prerequisites
+from kcm_book.in_pyodide.effects import Effects, inputs, root
+from kcm_book.in_pyodide.examples import is_shared, prerequisites
 from kcm_lite.notebook.package.uses import tables_modified
 from kcm_lite.workbook.cells import Cell
 from kcm_lite.workbook.modules import Definition, Import, defined_names

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from types import CodeType
 
-from kcm_book.browser.analysis.context import Context
+from kcm_book.in_pyodide.analysis.context import Context
 from kcm_lite.notebook.package import toolkit
 from kcm_lite.util.spelling import SIMILAR_IDENTIFIER, closest
 from kcm_lite.workbook.cells import Cell

@@ -17,8 +17,8 @@ from typing import Any
 
 import msgspec
 
-from kcm_book.browser.paste_edits import edits_of
-from kcm_book.browser.paste_form import AFTER, FILE, Form, choices, in_words_of_form, options
+from kcm_book.in_pyodide.paste_edits import edits_of
+from kcm_book.in_pyodide.paste_form import AFTER, FILE, Form, choices, in_words_of_form, options
 from kcm_lite.api.codec.yaml import ManifestError
 from kcm_lite.api.kinds.releases import RELEASE_OPTION, using
 from kcm_lite.cli.arguments import parser

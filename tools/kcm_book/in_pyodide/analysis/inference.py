@@ -12,11 +12,11 @@ import builtins
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from kcm_book.browser.analysis import libraries
-from kcm_book.browser.analysis.context import Context
-from kcm_book.browser.analysis.libraries import Loaded
-from kcm_book.browser.analysis.repair import statements_in
-from kcm_book.browser.analysis.scopes import Binding, Function, Scope, class_members
+from kcm_book.in_pyodide.analysis import libraries
+from kcm_book.in_pyodide.analysis.context import Context
+from kcm_book.in_pyodide.analysis.libraries import Loaded
+from kcm_book.in_pyodide.analysis.repair import statements_in
+from kcm_book.in_pyodide.analysis.scopes import Binding, Function, Scope, class_members
 from kcm_lite.workbook import aliases
 from kcm_lite.workbook.modules import Definition
 

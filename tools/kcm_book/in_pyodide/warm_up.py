@@ -25,7 +25,7 @@ spec:
 
 def chapter(request: str) -> Iterator[None]:
     """Prepare for a request to `in_chapter.run`."""
-    from kcm_book.browser.in_chapter import book
+    from kcm_book.in_pyodide.in_chapter import book
     from kcm_lite.notebook import workload
     from kcm_lite.notebook.package import loading
     from kcm_lite.sim import Sandbox
@@ -49,13 +49,13 @@ def chapter(request: str) -> Iterator[None]:
 
 def work() -> Iterator[None]:
     """Prepare for `saved_work.read`."""
-    import_module("kcm_book.browser.saved_work")
+    import_module("kcm_book.in_pyodide.saved_work")
     yield
 
 
 def cell() -> Iterator[None]:
     """Prepare for `in_lesson.run` or `in_cell.run`."""
-    import_module("kcm_book.browser.in_lesson")
+    import_module("kcm_book.in_pyodide.in_lesson")
     yield
     from kcm_lite.notebook import workload
     from kcm_lite.sim import Cluster
@@ -67,6 +67,6 @@ def cell() -> Iterator[None]:
 
 def manifest() -> Iterator[None]:
     """Prepare for `in_page.answer`."""
-    page = import_module("kcm_book.browser.in_page")
+    page = import_module("kcm_book.in_pyodide.in_page")
     yield
     page.answer(json.dumps({"manifest": MANIFEST}))

@@ -7,10 +7,10 @@ import re
 import textwrap
 from typing import Any
 
-from kcm_book.browser.analysis import libraries
-from kcm_book.browser.analysis.inference import Inference, Instance, Symbol, Value
-from kcm_book.browser.analysis.libraries import Loaded
-from kcm_book.browser.analysis.scopes import Binding, Function, Scope
+from kcm_book.in_pyodide.analysis import libraries
+from kcm_book.in_pyodide.analysis.inference import Inference, Instance, Symbol, Value
+from kcm_book.in_pyodide.analysis.libraries import Loaded
+from kcm_book.in_pyodide.analysis.scopes import Binding, Function, Scope
 from kcm_lite.workbook.modules import Definition
 
 MAX_LINES = 14  # of a docstring
