@@ -10,7 +10,7 @@ from pathlib import Path
 
 import nbformat
 
-from tests.book.support import execute, printed
+from tests.support.notebooks import execute, printed
 
 BOOK = Path(__file__).parents[1] / "book"
 MEASURE = """

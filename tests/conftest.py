@@ -120,3 +120,12 @@ def intended_notes(monkeypatch):
 def in_tmp_path(tmp_path, monkeypatch):
     """Run the test in its own temporary directory."""
     monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture(scope="module")
+def kernel():
+    """A real Jupyter kernel."""
+    from tests.support.front_end import started_kernel  # the quick tests need no Jupyter
+
+    with started_kernel() as kernel:
+        yield kernel

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from kcm_lite.workbook.cells import read_cells
-from tests.book.running_cells.on_site import run
+from tests.support.on_site import run
 
 pytestmark = pytest.mark.slow
 

@@ -7,9 +7,9 @@ from itertools import product
 import pytest
 
 from kcm_lite.workbook.cells import NOTEBOOKS, read_cells
-from tests.book.running_cells.drafts import changed
-from tests.book.running_cells.front_end import Editor, started_kernel
-from tests.book.running_cells.on_site import run
+from tests.support.drafts import changed
+from tests.support.front_end import Editor, started_kernel
+from tests.support.on_site import run
 from tests.support.trials import CHECKS, chosen
 
 pytestmark = pytest.mark.slow

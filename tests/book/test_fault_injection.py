@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.book.support import read, tagged
+from tests.support.notebooks import read, tagged
 from tests.support.tools import ROOT
 
 pytestmark = pytest.mark.slow

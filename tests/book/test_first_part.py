@@ -18,7 +18,7 @@ from kcm_lite.notebook.rules.catalog import CHAPTERS
 from kcm_lite.workbook import aliases
 from kcm_lite.workbook.cells import NOTEBOOKS, Cell, CellError, read_cells
 from kcm_lite.workbook.modules import assemble
-from tests.book.support import ROOT, execute, printed, read, solve_exercises, tagged
+from tests.support.notebooks import ROOT, execute, printed, read, solve_exercises, tagged
 
 pytestmark = pytest.mark.slow
 

@@ -9,7 +9,7 @@ from kcm_book.reference import go_names
 from kcm_book.style.names import resolve
 from kcm_lite.notebook.calls.names import ROOT_CALLERS, SOURCE, go_functions
 from kcm_lite.workbook.cells import NOTEBOOKS
-from tests.book import support
+from tests.support import notebooks
 from tests.support.tools import ROOT
 
 pytestmark = pytest.mark.slow
@@ -62,7 +62,7 @@ def test_a_caller_is_one_function_that_trees_show():
 def test_each_page_has_the_section_or_the_cell():
     exported = {}
     for page in {row.page for row in ROWS if row.page and "#" not in row.page}:
-        for cell in support.read(f"kubernetes/{page}").cells:
+        for cell in notebooks.read(f"kubernetes/{page}").cells:
             if match := re.match(r"#\| export (\S+)", cell.source):
                 exported |= dict.fromkeys(go_names.taught_by(match[1], cell.source), page)
     for row in ROWS:
@@ -73,7 +73,7 @@ def test_each_page_has_the_section_or_the_cell():
 
 @pytest.mark.parametrize("chapter", NOTEBOOKS[:6])
 def test_a_chapter_s_table_agrees(chapter):
-    (text,) = [c.source for c in support.read(chapter).cells if "## In the Go source" in c.source]
+    (text,) = [c.source for c in notebooks.read(chapter).cells if "## In the Go source" in c.source]
     lines = [line.split("|")[1:3] for line in text.splitlines() if SOURCE in line]
     assert len(lines) >= 5
     assert "](kubernetes/00a_follow_the_calls.ipynb#" in text

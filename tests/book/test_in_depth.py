@@ -5,7 +5,7 @@ import re
 import pytest
 
 from kcm_lite.controllers.context import CONTROLLERS
-from tests.book.support import printed, read
+from tests.support.notebooks import printed, read
 
 RESULTS = {
     "01_startup_in_depth": {

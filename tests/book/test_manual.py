@@ -13,7 +13,7 @@ from kcm_lite.manager.flags import flags_of
 from kcm_lite.manager.options import new_options
 from kcm_lite.sim.faults.types import KINDS
 from kcm_lite.testing import plugin
-from tests.book import guides
+from tests.support import guides
 
 pytestmark = pytest.mark.slow
 

@@ -11,13 +11,13 @@ import yaml
 
 from kcm_lite.manager.descriptors import TABLE
 from kcm_lite.manager.purposes import PURPOSES
-from tests.book import support
+from tests.support import notebooks
 
 pytestmark = pytest.mark.slow
 
 ROOT = Path(__file__).parents[2]
 BOOK = ROOT / "book"
-NOTEBOOKS: dict[str, Any] = {name: support.read(name) for name in support.NOTEBOOKS}
+NOTEBOOKS: dict[str, Any] = {name: notebooks.read(name) for name in notebooks.NOTEBOOKS}
 SECOND_PART = sorted(name for name in NOTEBOOKS if name.startswith("kubernetes/"))
 CONTINUING = {*range(1, 5), *range(7, 19)}
 """The numbers of the second part's chapters whose subject the first part introduces."""
@@ -33,7 +33,7 @@ def test_the_deviations_name_existing_tests() -> None:
     assert paths and [path for path in paths if not (ROOT / path).exists()] == []
 
 
-@pytest.mark.parametrize("page", support.MAIN_CHAPTERS)
+@pytest.mark.parametrize("page", notebooks.MAIN_CHAPTERS)
 def test_a_main_chapter_says_where_a_real_cluster_shows_it(page: str) -> None:
     (text,) = [cell for cell in cells(page, "markdown") if "## In Kubernetes" in cell]
     assert "$ kubectl " in text

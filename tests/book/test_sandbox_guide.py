@@ -9,14 +9,14 @@ import pytest
 
 from kcm_lite.mini import log
 from kcm_lite.sim import Sandbox
-from tests.book import guides, support
+from tests.support import guides, notebooks
 
 pytestmark = pytest.mark.slow
 
 PAGE = "guides/use_the_sandbox.md"
 GUIDE = (guides.BOOK / PAGE).read_text(encoding="utf-8")
-TEMPLATE = support.ROOT / "kcm_lite/notebook/template"
-CHAPTERS = [support.read(name) for name in support.NOTEBOOKS if name[0].isdigit()]
+TEMPLATE = notebooks.ROOT / "kcm_lite/notebook/template"
+CHAPTERS = [notebooks.read(name) for name in notebooks.NOTEBOOKS if name[0].isdigit()]
 USED = "\n".join(
     [cell.source for chapter in CHAPTERS for cell in chapter.cells]
     + [path.read_text(encoding="utf-8") for path in sorted(TEMPLATE.rglob("*.txt"))]

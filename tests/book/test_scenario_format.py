@@ -15,7 +15,7 @@ from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.scenario.parse import is_scenario, parse_scenario
 from kcm_lite.sim.scenario.run import run_scenario
 from kcm_lite.whatif.results import as_json
-from tests.book import guides
+from tests.support import guides
 from tests.support.sim import assertion_notes_of
 
 ROOT = Path(__file__).parents[2]

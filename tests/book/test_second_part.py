@@ -10,20 +10,22 @@ import pytest
 from kcm_lite import Cluster
 from kcm_lite.api.scheme import unregister
 from kcm_lite.controllers.registry import unregister_controller
-from tests.book import support
-from tests.book.exercises.solutions import load_strictly
+from tests.support import notebooks
+from tests.support.exercise_solutions import load_strictly
 from tests.support.tools import ROOT
 from tests.support.workloads import pod_creations
 
 pytestmark = pytest.mark.slow
 
-PAGES = {name: support.read(name) for name in support.NOTEBOOKS if name.startswith("kubernetes/")}
+PAGES = {
+    name: notebooks.read(name) for name in notebooks.NOTEBOOKS if name.startswith("kubernetes/")
+}
 
 
 @pytest.mark.parametrize("number", ["08", "09", "11", "13"])
 def test_a_lab_uses_pandas_and_plotly_on_the_trace(number):
     (page,) = [page for name, page in PAGES.items() if f"/{number}_" in name]
-    (lab,) = support.tagged(page, "lab")
+    (lab,) = notebooks.tagged(page, "lab")
     assert "pd.DataFrame" in lab.source and "px." in lab.source
     assert ".trace" in lab.source or "to_pandas(" in lab.source
 
@@ -34,7 +36,7 @@ def test_each_example_in_the_articles_map_leads_to_a_live_cell():
     links = re.findall(r"\(\.\./(kubernetes/\w+)\.ipynb#([\w-]+)\)", table)
     assert len(links) >= 5
     for name, anchor in links:
-        runnable = {cell.id for cell in support.runnable_examples(name)}
+        runnable = {cell.id for cell in notebooks.runnable_examples(name)}
         section = ""
         live_sections = set()
         for cell in PAGES[name].cells:

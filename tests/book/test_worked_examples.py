@@ -15,7 +15,7 @@ from kcm_lite.mini.options import new_config
 from kcm_lite.mini.rollout import rolling_update
 from kcm_lite.mini.workqueue import retry_delay
 from kcm_lite.sim import Sandbox
-from tests.book.support import read
+from tests.support.notebooks import read
 
 
 def cells_of(chapter):

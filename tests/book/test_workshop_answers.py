@@ -8,7 +8,7 @@ import pytest
 from kcm_book.export import workshop
 from kcm_lite.mini.workqueue import WorkQueue
 from kcm_lite.workbook.cells import read_cells
-from tests.book.running_cells.on_site import run
+from tests.support.on_site import run
 
 PARTS = dict(workshop.PART.findall(workshop.PAGE.read_text("utf-8")))
 SOURCES = {cell.id: cell.source for cell in read_cells()}

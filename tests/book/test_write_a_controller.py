@@ -13,10 +13,10 @@ import yaml
 
 from kcm_lite import Sandbox, workload
 from kcm_lite.mini import API_VERSIONS, Controller, Informer, run
-from tests.book import guides
-from tests.book.support import read
 from tests.fidelity.controllers.managers import MINI_RULES
+from tests.support import guides
 from tests.support.controlplane import control_plane
+from tests.support.notebooks import read
 from tests.support.programs import require
 
 pytestmark = pytest.mark.slow

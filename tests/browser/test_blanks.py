@@ -6,7 +6,7 @@ import zipfile
 import pytest
 from playwright.sync_api import expect
 
-from tests.book.running_cells.answers import CREATIONS_SATISFIED
+from tests.support.blanks import CREATIONS_SATISFIED
 from tests.support.livecell import ON_DEMAND, Reader
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]

@@ -8,9 +8,9 @@ import pytest
 from playwright.sync_api import expect
 
 from kcm_book.page_lists import LESSONS
-from tests.book.support import runnable_examples
 from tests.support.browser import moved_pages
 from tests.support.livecell import ON_DEMAND, Cell
+from tests.support.notebooks import runnable_examples
 from tests.support.tools import ROOT
 from tests.support.trials import chosen
 

@@ -18,12 +18,12 @@ from kcm_lite.workbook import editions, transfer
 from kcm_lite.workbook.cells import NOTEBOOKS, read_cells
 from kcm_lite.workbook.edits import replacements
 from kcm_lite.workbook.marks import with_docstrings_of
-from tests.book.running_cells.support import edition, released_solution, released_source
-from tests.book.saved_work.support import text_of
 from tests.support.livecell import Reader
 from tests.support.plots import TRACES, wait_until
 from tests.support.programs import require, unavailable
+from tests.support.saved_work import text_of
 from tests.support.serveprocess import serve
+from tests.support.small_chapters import edition, released_solution, released_source
 from tests.support.trials import chosen
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]

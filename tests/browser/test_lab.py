@@ -17,7 +17,7 @@ from playwright.sync_api import Browser, Locator, Page, expect
 from kcm_lite.notebook.chapter.blanks import WITHOUT_KERNEL
 from kcm_lite.viz.explorer import MIME
 from kcm_lite.viz.jupyter import HEIGHT
-from tests.book import support
+from tests.support import notebooks as support
 from tests.support.go_server import go_server
 from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
 from tests.support.plots import TRACES, wait_until

@@ -7,8 +7,8 @@ import zipfile
 import pytest
 from playwright.sync_api import expect
 
-from tests.book.support import copy_repository
 from tests.support.lab import ADD, CLOSE, OPEN, READY, REPLACE, RUN_CELL, opened_lab, started_lab
+from tests.support.notebooks import copy_repository
 
 pytestmark = pytest.mark.book
 

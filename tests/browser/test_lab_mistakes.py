@@ -6,11 +6,11 @@ import time
 import pytest
 from playwright.sync_api import expect
 
-from tests.book.saved_work.support import chapter as edited_chapter
-from tests.book.saved_work.support import written
-from tests.book.support import copy_repository
 from tests.support.browser import TIMEOUT
 from tests.support.lab import ADD, OPEN, READY, REPLACE, RUN_CELL, opened_lab, started_lab
+from tests.support.notebooks import copy_repository
+from tests.support.saved_work import chapter as edited_chapter
+from tests.support.saved_work import written
 
 pytestmark = pytest.mark.book
 

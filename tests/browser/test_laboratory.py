@@ -13,8 +13,8 @@ from playwright.sync_api import expect
 from kcm_book.export import figure_images
 from kcm_book.export.outputs import WITH_OUTPUTS, figures_in, images_in, kept_outputs
 from kcm_lite.workbook.cells import NOTEBOOKS, read_cells
-from tests.book.support import built_cells
 from tests.support.livecell import Reader
+from tests.support.notebooks import built_cells
 from tests.support.programs import chromium
 from tests.support.tools import ROOT
 from tests.support.trials import chosen

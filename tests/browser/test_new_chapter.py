@@ -11,10 +11,10 @@ import pytest
 from playwright.sync_api import expect
 
 from kcm_lite.workbook.cells import NOTEBOOKS
-from tests.book.running_cells.support import released_notebooks
-from tests.book.support import copy_repository
 from tests.browser.conftest import Watched, served
 from tests.support.livecell import Reader
+from tests.support.notebooks import copy_repository
+from tests.support.small_chapters import released_notebooks
 from tests.support.tools import ROOT, build_book, code, text, write_notebook
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]

@@ -10,7 +10,7 @@ import pytest
 from kcm_book.export.outputs import kept_outputs
 from kcm_book.page_lists import LESSONS
 from kcm_book.pages.cells import PLOTLY
-from tests.book.support import (
+from tests.support.notebooks import (
     built_cells,
     printed,
     read,

@@ -11,8 +11,14 @@ import pytest
 from playwright.sync_api import expect
 
 from kcm_lite.workbook import images, transfer
-from tests.book.running_cells.answers import CREATIONS_SATISFIED
-from tests.book.saved_work.support import (
+from tests.browser.conftest import QuietHandler, Watched
+from tests.support.blanks import CREATIONS_SATISFIED
+from tests.support.browser import FileServer, new_context
+from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
+from tests.support.livecell import Reader
+from tests.support.notebook_tools import several
+from tests.support.notebooks import copy_repository, read
+from tests.support.saved_work import (
     MINE,
     add_cell,
     book_images,
@@ -21,12 +27,6 @@ from tests.book.saved_work.support import (
     text_of,
     written,
 )
-from tests.book.saved_work.tools import several
-from tests.book.support import copy_repository, read
-from tests.browser.conftest import QuietHandler, Watched
-from tests.support.browser import FileServer, new_context
-from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
-from tests.support.livecell import Reader
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 

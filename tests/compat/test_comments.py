@@ -20,8 +20,8 @@ from kcm_lite.testing.server.admin import Admin
 from kcm_lite.workbook import editions
 from kcm_lite.workbook.cells import MANAGER_CHAPTERS
 from kcm_lite.workbook.merge import merge
-from tests.book.running_cells.support import released_notebooks, tried_editions
 from tests.support.operator import eventually
+from tests.support.small_chapters import released_notebooks, tried_editions
 from tests.support.trials import evenly_spaced
 
 pytestmark = pytest.mark.slow

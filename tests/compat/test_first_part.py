@@ -11,8 +11,8 @@ from kcm_book.releases.notebooks import results
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.downloads.wheel import package_files
 from kcm_lite.workbook.cells import FOLDER
-from tests.book.running_cells.support import released_notebooks, tried_editions
 from tests.support.project import sh_blocks, shell
+from tests.support.small_chapters import released_notebooks, tried_editions
 from tests.support.trials import chosen
 
 pytestmark = pytest.mark.slow

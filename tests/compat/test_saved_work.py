@@ -5,8 +5,8 @@ import pytest
 
 from kcm_lite.notebook import load_work
 from kcm_lite.notebook.chapter import kernel
-from tests.book.saved_work.released import SAVED_WORK
-from tests.book.saved_work.support import chapter, written
+from tests.support.released_work import SAVED_WORK
+from tests.support.saved_work import chapter, written
 
 
 @pytest.mark.parametrize("path", SAVED_WORK, ids=lambda path: f"{path.parent.name}/{path.stem}")

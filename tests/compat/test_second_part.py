@@ -8,8 +8,8 @@ import pytest
 
 from kcm_lite.cli import main
 from kcm_lite.notebook import export_package
-from tests.book.support import ROOT, copy_repository, execute, printed, solve_exercises
 from tests.compat.second_part import BEFORE_THE_MOVES, STORED, names_in, unpack
+from tests.support.notebooks import ROOT, copy_repository, execute, printed, solve_exercises
 from tests.support.trials import chosen
 
 pytestmark = pytest.mark.slow

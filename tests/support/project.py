@@ -6,7 +6,7 @@ import sys
 import zipfile
 from pathlib import Path
 
-from tests.book import guides
+from tests.support import guides
 
 
 def unpack(archive, folder):

@@ -12,7 +12,7 @@ from kcm_lite.notebook import download_work, load_work
 from kcm_lite.notebook.chapter import kernel
 from kcm_lite.workbook import editions, outlines
 from kcm_lite.workbook.cells import FOLDER, NOTEBOOKS, CellError
-from tests.book.saved_work.support import add_cell, chapter, written
+from tests.support.saved_work import add_cell, chapter, written
 from tests.support.tools import code, write_notebook
 from tools.new_chapter import add_chapter
 

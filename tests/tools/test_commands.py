@@ -10,7 +10,7 @@ import nbformat
 import pytest
 
 from kcm_book.export import fresh_outputs, outputs, stamp, strip
-from tests.book.support import copy_repository
+from tests.support.notebooks import copy_repository
 from tests.support.tools import ROOT
 from tools import export, pins
 

@@ -20,9 +20,9 @@ from kcm_book.documents import chapters, epub, pdf
 from kcm_book.export import figure_images
 from kcm_book.pages import downloads, part_one
 from kcm_lite.workbook.cells import NOTEBOOKS, code_of
-from tests.book.saved_work.support import book_images
 from tests.support.documents import letters
 from tests.support.programs import chromium
+from tests.support.saved_work import book_images
 from tests.support.tools import ROOT
 from tools import documents
 

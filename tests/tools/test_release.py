@@ -11,7 +11,7 @@ import pytest
 
 from kcm_book.export import stamp
 from kcm_lite.workbook import editions
-from tests.book.support import copy_repository
+from tests.support.notebooks import copy_repository
 from tests.support.tools import ROOT
 from tests.support.trials import trials
 

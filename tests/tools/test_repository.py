@@ -13,7 +13,7 @@ from packaging.requirements import Requirement
 from packaging.specifiers import SpecifierSet
 from packaging.utils import canonicalize_name
 
-from tests.book.support import NOTEBOOKS, read
+from tests.support.notebooks import NOTEBOOKS, read
 from tests.support.tools import ROOT
 from tools.pins import OWN_LIST, listed_in
 

@@ -7,7 +7,7 @@ import pytest
 
 from kcm_book.style import contents, first_part, house, images, names, second_part
 from kcm_book.style.book import read_book
-from tests.book.support import ROOT
+from tests.support.notebooks import ROOT
 
 pytestmark = pytest.mark.slow
 

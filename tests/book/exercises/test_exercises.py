@@ -13,8 +13,8 @@ import pytest
 from kcm_lite.notebook import check
 from kcm_lite.notebook.answers import evaluate
 from kcm_lite.notebook.live import SESSION
-from tests.book.exercises.solutions import SOLUTIONS
-from tests.book.support import MAIN_CHAPTERS, read, tagged
+from tests.support.exercise_solutions import SOLUTIONS
+from tests.support.notebooks import MAIN_CHAPTERS, read, tagged
 
 pytestmark = pytest.mark.slow
 

@@ -19,7 +19,7 @@ from kcm_lite.sim import Sandbox
 from kcm_lite.sim import sandbox as sandboxes
 from kcm_lite.workbook.cells import read_cells
 from kcm_lite.workbook.modules import assemble
-from tests.book.running_cells.support import edition
+from tests.support.small_chapters import edition
 from tests.support.trials import evenly_spaced
 
 MODULES = "objects client controller leaderelection ownership pods job deployment options manager"

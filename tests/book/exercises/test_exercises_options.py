@@ -8,7 +8,7 @@ from kcm_lite.manager.options import new_options
 from kcm_lite.manager.settings import set_defaults, to_internal, to_versioned
 from kcm_lite.manager.validation import Problem, positive
 from kcm_lite.notebook.answers import evaluate
-from tests.book.exercises.solutions import load_options, reject_unknown
+from tests.support.exercise_solutions import load_options, reject_unknown
 
 
 def validator(selects=lambda flag: "concurrent" in flag, invalid=lambda count: count < 1):

@@ -10,7 +10,7 @@ import re
 import pytest
 from nbformat.v4 import new_code_cell, new_notebook
 
-from tests.book.support import ROOT, execute, is_exported, read, tagged
+from tests.support.notebooks import ROOT, execute, is_exported, read, tagged
 
 pytestmark = pytest.mark.slow
 

@@ -7,8 +7,8 @@ Each bug is one edit to the manager with the solutions of all five features.
 """
 
 from kcm_lite.notebook import check_manager, manager_rules
-from tests.book.grading.solutions import FEATURES, solved
-from tests.book.grading.support import edited, manager_of
+from tests.support.edited_managers import edited, manager_of
+from tests.support.solved_features import FEATURES, solved
 
 FIRST = {
     "enqueue ignores updates": ("if obj := new or old:", "if (obj := new) and not old:"),

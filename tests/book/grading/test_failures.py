@@ -14,8 +14,8 @@ from kcm_lite.notebook import check_manager
 from kcm_lite.notebook.guard import watchdog
 from kcm_lite.notebook.package import loading
 from kcm_lite.notebook.rules import catalog, story, traffic
-from tests.book.grading.support import check, edited, in_one_line
-from tests.book.support import read
+from tests.support.edited_managers import check, edited, in_one_line
+from tests.support.notebooks import read
 
 FIRST = "startup.syncs_existing_objects"
 NO_MINIMUM = "return max(desired - unavailable, 0), ", "return 0, "

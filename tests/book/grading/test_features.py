@@ -11,8 +11,8 @@ from kcm_lite.sim import Sandbox
 from kcm_lite.workbook.cells import CellError
 from kcm_lite.workbook.edits import unused_definitions
 from kcm_lite.workbook.modules import names_in
-from tests.book.grading.solutions import FEATURES, solved
-from tests.book.grading.support import CELLS, check, edited, in_one_line, manager_of
+from tests.support.edited_managers import CELLS, check, edited, in_one_line, manager_of
+from tests.support.solved_features import FEATURES, solved
 from tests.support.trials import trials
 
 pytestmark = pytest.mark.slow

@@ -22,8 +22,8 @@ from kcm_lite.notebook.rules import catalog
 from kcm_lite.workbook import pythons
 from kcm_lite.workbook.cells import FOLDER, NOTEBOOKS, read_cells
 from kcm_lite.workbook.edits import header
-from tests.book.running_cells.answers import BLANKS, book_answer
-from tests.book.support import read, solve_exercises
+from tests.support.blanks import BLANKS, book_answer
+from tests.support.notebooks import read, solve_exercises
 
 STARTER = "raise NotImplementedError"
 

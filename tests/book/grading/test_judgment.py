@@ -9,8 +9,8 @@ from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import check_manager, manager_rules
 from kcm_lite.notebook.rules.catalog import FEATURES, RULES
 from tests.book.grading import full_manager
-from tests.book.grading.support import CELLS, check, edited, failed
-from tests.book.support import read
+from tests.support.edited_managers import CELLS, check, edited, failed
+from tests.support.notebooks import read
 
 pytestmark = pytest.mark.slow
 

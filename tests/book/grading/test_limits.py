@@ -20,7 +20,7 @@ RUNAWAY = """
 import resource
 from kcm_lite.notebook.chapter import blanks
 from kcm_lite.notebook.package import loading
-from tests.book.grading.support import check, edited
+from tests.support.edited_managers import check, edited
 
 resource.setrlimit(resource.RLIMIT_DATA, (10**9, 10**9))
 results = []

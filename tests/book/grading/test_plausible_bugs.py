@@ -3,8 +3,8 @@
 import pytest
 
 from tests.book.grading.plausible_bugs import FIRST, SECOND
-from tests.book.grading.solutions import FEATURES, solved
-from tests.book.grading.support import edited, manager_of
+from tests.support.edited_managers import edited, manager_of
+from tests.support.solved_features import FEATURES, solved
 
 pytestmark = pytest.mark.slow
 

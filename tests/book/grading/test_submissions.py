@@ -10,9 +10,9 @@ from kcm_lite.cli import main
 from kcm_lite.notebook.grading import archives, submissions
 from kcm_lite.workbook import transfer
 from kcm_lite.workbook.cells import book_notebook
-from tests.book.saved_work.support import encoded, written, zipped
 from tests.support.caps import capped
 from tests.support.memory import peak_bytes
+from tests.support.saved_work import encoded, written, zipped
 
 
 def chapter(number):

@@ -9,7 +9,7 @@ from kcm_lite.notebook.grading import exercises, magics, statements
 from kcm_lite.notebook.grading.catalog import EXERCISES
 from kcm_lite.notebook.package import loading
 from kcm_lite.workbook.cells import Cell, read_cells
-from tests.book.running_cells.front_end import Editor, started_kernel
+from tests.support.front_end import Editor, started_kernel
 
 (EXERCISE,) = (each for each in EXERCISES if each.name == "time_to_fail")
 (EXAMPLE,) = (cell for cell in read_cells() if cell.id == "job-lost-count")

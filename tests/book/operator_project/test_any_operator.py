@@ -14,8 +14,8 @@ import yaml
 
 from kcm_lite.notebook.downloads import library, project
 from kcm_lite.workbook.cells import read_cells
-from tests.book import guides
 from tests.package.mini.workloads import crd
+from tests.support import guides
 from tests.support.project import unpack
 from tests.support.trials import chosen, trials
 

@@ -12,9 +12,9 @@ import yaml
 from kcm_lite.notebook.downloads import library, project
 from kcm_lite.workbook import editions
 from kcm_lite.workbook.cells import read_cells
-from tests.book.running_cells.support import edition
 from tests.support.programs import require
 from tests.support.project import sh_blocks, unpack
+from tests.support.small_chapters import edition
 from tests.support.trials import evenly_spaced
 
 pytestmark = pytest.mark.slow

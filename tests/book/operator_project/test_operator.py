@@ -11,10 +11,10 @@ import yaml
 
 from kcm_lite.notebook.downloads import project
 from kcm_lite.workbook.cells import read_cells
-from tests.book.running_cells.support import edition
 from tests.support import operator
 from tests.support.node import python_volumes, real_node
 from tests.support.project import shell, unpack
+from tests.support.small_chapters import edition
 
 pytestmark = pytest.mark.slow
 

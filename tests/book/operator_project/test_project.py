@@ -21,8 +21,8 @@ from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.downloads import library, project, saving
 from kcm_lite.notebook.package import loading
 from kcm_lite.workbook.cells import read_cells
-from tests.book import guides
-from tests.book.support import read, solve_exercises
+from tests.support import guides
+from tests.support.notebooks import read, solve_exercises
 from tests.support.programs import require
 from tests.support.project import sh_blocks, shell, unpack
 from tests.support.tools import ROOT

@@ -7,8 +7,8 @@ import pytest
 from kcm_lite.notebook.downloads import project
 from kcm_lite.sim import Sandbox
 from kcm_lite.testing import assert_fault_tolerant
-from tests.book import guides
 from tests.package.mini.workloads import crd
+from tests.support import guides
 
 NAMESPACES = [
     {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name, "labels": {"tier": name}}}

@@ -9,11 +9,11 @@ import yaml
 from kcm_lite.notebook.downloads import library, project, wheel
 from kcm_lite.notebook.package import toolkit
 from kcm_lite.workbook.cells import read_cells
-from tests.book import guides
-from tests.book.running_cells.support import edition, tried_operators
+from tests.support import guides
 from tests.support.controlplane import control_plane
 from tests.support.operator import install, running
 from tests.support.project import unpack
+from tests.support.small_chapters import edition, tried_operators
 
 pytestmark = pytest.mark.slow
 

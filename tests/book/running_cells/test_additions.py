@@ -8,9 +8,9 @@ import pytest
 
 from kcm_book.in_pyodide import in_chapter, in_lesson
 from kcm_lite.workbook.cells import Cell
-from tests.book.running_cells.on_site import run
-from tests.book.running_cells.support import BOOK
-from tests.book.support import shown_cells, site_request
+from tests.support.notebooks import shown_cells, site_request
+from tests.support.on_site import run
+from tests.support.small_chapters import BOOK
 
 # The book's experiment fails if it runs again.
 EXPERIMENT = "kinds = ['Job']\nresult = {}\nresult.update(a=1 / 0)"

@@ -15,7 +15,7 @@ from kcm_lite import mini
 from kcm_lite.notebook.downloads import distribution, wheel
 from kcm_lite.notebook.package import loading
 from kcm_lite.workbook.cells import FOLDER, MANAGER_CHAPTERS, Cell, read_cells
-from tests.book.running_cells.test_analysis import ask, offered
+from tests.support.editor_questions import ask, offered
 
 MANAGER = [cell for cell in read_cells() if cell.module and cell.chapter in MANAGER_CHAPTERS]
 PAGE = (FOLDER / "reference/api/small_manager.md").read_text(encoding="utf-8")

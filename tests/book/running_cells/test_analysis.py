@@ -5,27 +5,15 @@ import re
 
 import pytest
 
-from kcm_book.in_pyodide.analysis import questions
 from kcm_book.pages import folding, part_one, part_two
 from kcm_lite.workbook.cells import read_cells
 from kcm_lite.workbook.edits import header, with_drafts
 from kcm_lite.workbook.modules import assemble
-from tests.book.support import NOTEBOOKS, shown_cells, site_request
+from tests.support.editor_questions import ask, offered
+from tests.support.notebooks import NOTEBOOKS, shown_cells, site_request
 
 TEXTS = {cell.id: cell.source[len(header(cell)) :] for cell in read_cells()}
 SYNC = "async def sync(controller, client, informers, key):\n    "
-
-
-def ask(asks, code="", cell="feature-events", **more):
-    """The cursor is at the dollar sign."""
-    question = {"asks": asks, "cell": cell, "drafts": {}, "position": code.find("$")}
-    if asks != "problems":
-        code = code.replace("$", "")
-    return json.loads(questions.answer(json.dumps(question | {"code": code} | more)))
-
-
-def offered(code, **more):
-    return {option["label"] for option in ask("complete", code, **more)}
 
 
 def marked(code, **more):

@@ -19,7 +19,7 @@ from kcm_lite.workbook.edits import (
 )
 from kcm_lite.workbook.modules import assemble, split_blank
 from kcm_lite.workbook.workbook import Workbook
-from tests.book.running_cells.answers import BLANKS, BOOK, book_answer
+from tests.support.blanks import BLANKS, BOOK, book_answer
 
 
 def answered(chapter, code):

@@ -10,7 +10,7 @@ from nbformat.v4 import new_code_cell
 from kcm_lite.notebook.live import SESSION
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.trace import ApiWrite
-from tests.book.support import (
+from tests.support.notebooks import (
     MAIN_CHAPTERS,
     NOTEBOOKS,
     ROOT,

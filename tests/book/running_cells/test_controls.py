@@ -11,8 +11,8 @@ from kcm_lite.notebook import Control, Plot, explore
 from kcm_lite.notebook.chapter import figures
 from kcm_lite.workbook.cells import read_cells
 from kcm_lite.workbook.edits import header
-from tests.book.running_cells.front_end import Editor
-from tests.book.running_cells.on_site import run
+from tests.support.front_end import Editor
+from tests.support.on_site import run
 
 pytestmark = pytest.mark.slow
 

@@ -10,9 +10,9 @@ from kcm_lite.notebook.downloads import delivery, wheel
 from kcm_lite.workbook.cells import MANAGER_CHAPTERS, Cell, CellError
 from kcm_lite.workbook.edits import with_drafts
 from kcm_lite.workbook.modules import assemble
-from tests.book.running_cells.answers import BOOK, book_answer
-from tests.book.running_cells.drafts import extended
-from tests.book.running_cells.front_end import DOWNLOAD, Editor
+from tests.support.blanks import BOOK, book_answer
+from tests.support.drafts import extended
+from tests.support.front_end import DOWNLOAD, Editor
 from tests.support.trials import chosen
 
 pytestmark = pytest.mark.slow

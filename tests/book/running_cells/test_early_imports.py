@@ -7,8 +7,8 @@ import pytest
 from kcm_lite import cli
 from kcm_lite.workbook.cells import read_cells
 from kcm_lite.workbook.edits import header
-from tests.book.running_cells import on_site
-from tests.book.running_cells.front_end import Editor
+from tests.support import on_site
+from tests.support.front_end import Editor
 
 pytestmark = pytest.mark.slow
 

@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 import pytest
 
-from tests.book.support import (
+from tests.support.notebooks import (
     MAIN_CHAPTERS,
     is_exported,
     lesson,

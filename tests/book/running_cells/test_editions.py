@@ -25,32 +25,20 @@ from kcm_lite.workbook.cells import CHAPTERS, FOLDER, NOTEBOOKS, Cell, CellError
 from kcm_lite.workbook.editions import Edition
 from kcm_lite.workbook.merge import merge
 from kcm_lite.workbook.page import Page
-from tests.book.running_cells.support import (
+from tests.support.programs import unavailable
+from tests.support.saved_work import cell_of, change
+from tests.support.small_chapters import (
     edition,
     exported,
     released_notebooks,
     released_solution,
 )
-from tests.book.saved_work.support import cell_of
-from tests.support.programs import unavailable
 from tests.support.tools import code, write_notebook
 from tests.support.trials import evenly_spaced
 
 RELEASES = [each.release for each in editions.released()]
 OWN_NAMESPACE = "--leader-elect-resource-namespace=mine"
 SIGNATURE = "def parse_flags("
-
-
-def change(folder, old, new):
-    """Replace text in the exported cells of a folder's notebooks."""
-    count = 0
-    for path in folder.glob("*.ipynb"):
-        notebook = json.loads(path.read_bytes())
-        for cell in notebook["cells"]:
-            if (source := "".join(cell["source"])).startswith("#|"):
-                cell["source"], count = source.replace(old, new), count + source.count(old)
-        path.write_text(json.dumps(notebook))
-    assert count
 
 
 def add_cell(path, source, cell_id="mine"):

@@ -3,8 +3,8 @@
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.workbook import editions
 from kcm_lite.workbook.cells import CHAPTERS
-from tests.book.running_cells.support import released_notebooks
-from tests.book.running_cells.test_editions import change
+from tests.support.saved_work import change
+from tests.support.small_chapters import released_notebooks
 
 EDITS = {
     "first-retry-queue": ("RETRY_BASE * 2.0**", "RETRY_BASE * 3.0**"),

@@ -9,7 +9,7 @@ import pytest
 
 from kcm_lite.notebook.guard.watchdog import LOOKS, Endless, Watch
 from kcm_lite.workbook.cells import read_cells
-from tests.book.running_cells.front_end import Editor
+from tests.support.front_end import Editor
 
 pytestmark = pytest.mark.slow
 

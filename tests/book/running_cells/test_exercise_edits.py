@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.book.running_cells.on_site import run
+from tests.support.on_site import run
 
 pytestmark = pytest.mark.slow
 

@@ -20,7 +20,7 @@ from kcm_lite import cli
 from kcm_lite.notebook import download_manager
 from kcm_lite.notebook.downloads import distribution, library
 from kcm_lite.workbook.transfer import file_name
-from tests.book.saved_work.support import chapter, written, zipped
+from tests.support.saved_work import chapter, written, zipped
 
 pytestmark = pytest.mark.slow
 

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from kcm_lite.workbook.cells import read_cells
-from tests.book.running_cells.front_end import KINDS, Editor
+from tests.support.front_end import KINDS, Editor
 
 pytestmark = pytest.mark.slow
 

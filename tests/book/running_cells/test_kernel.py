@@ -11,8 +11,8 @@ from kcm_lite.notebook.downloads import download
 from kcm_lite.workbook import editions
 from kcm_lite.workbook.cells import Cell, read_cells
 from kcm_lite.workbook.edits import replacements, with_drafts
-from tests.book.running_cells.front_end import KINDS, Editor
-from tests.book.running_cells.support import BOOK, exported, save
+from tests.support.front_end import KINDS, Editor
+from tests.support.small_chapters import BOOK, exported, save
 
 pytestmark = pytest.mark.slow
 

@@ -18,9 +18,9 @@ from kcm_lite.workbook.cells import FOLDER, book_notebook, read_cells
 from kcm_lite.workbook.edits import header, lost_edits, replacements, with_drafts
 from kcm_lite.workbook.later_versions import repeat
 from kcm_lite.workbook.modules import assemble
-from tests.book.running_cells.answers import book_answer
-from tests.book.running_cells.on_site import run
-from tests.book.running_cells.support import exported
+from tests.support.blanks import book_answer
+from tests.support.on_site import run
+from tests.support.small_chapters import exported
 from tests.support.trials import evenly_spaced, trials
 
 BOOK = read_cells()

@@ -5,7 +5,7 @@ tests/browser/test_results.py compares each example's output with the notebook's
 
 import pytest
 
-from tests.book.support import (
+from tests.support.notebooks import (
     MAIN_CHAPTERS,
     is_exported,
     run_as_on_site,

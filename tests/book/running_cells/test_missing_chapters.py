@@ -16,9 +16,9 @@ from kcm_lite.notebook.downloads import upload
 from kcm_lite.workbook import cells, transfer
 from kcm_lite.workbook.cells import MANAGER_CHAPTERS, read_cells
 from kcm_lite.workbook.transfer import file_name
-from tests.book.running_cells.front_end import KINDS, Editor, started_kernel
-from tests.book.saved_work.support import chapter, encoded, written
 from tests.support.commands import run_unprivileged
+from tests.support.front_end import KINDS, Editor, started_kernel
+from tests.support.saved_work import chapter, encoded, written
 
 pytestmark = pytest.mark.slow
 

@@ -9,7 +9,7 @@ import textwrap
 import pytest
 
 from kcm_lite.workbook.cells import read_cells
-from tests.book.running_cells.front_end import KINDS, Editor, write
+from tests.support.front_end import KINDS, Editor, write
 
 pytestmark = pytest.mark.slow
 

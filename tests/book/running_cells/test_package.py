@@ -17,8 +17,8 @@ from kcm_lite.notebook.package import loading
 from kcm_lite.workbook.cells import CellError, read_cells, source_of
 from kcm_lite.workbook.edits import with_drafts
 from kcm_lite.workbook.modules import assemble, names_in, needed_at_load
-from tests.book.running_cells.support import BOOK, exported
-from tests.book.support import read
+from tests.support.notebooks import read
+from tests.support.small_chapters import BOOK, exported
 from tests.support.tools import ROOT
 
 

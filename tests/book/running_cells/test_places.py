@@ -5,7 +5,7 @@ import pytest
 from kcm_lite.notebook import places
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.workbook.cells import FOLDER, Cell, read_cells
-from tests.book.running_cells.front_end import Editor, write
+from tests.support.front_end import Editor, write
 
 BOOK = read_cells()
 SECTION = "<chapter 4, section “Back off after a failure”,"

@@ -9,11 +9,11 @@ from kcm_lite.notebook.package import loading
 from kcm_lite.workbook import pythons
 from kcm_lite.workbook.edits import log_notices, with_drafts
 from kcm_lite.workbook.workbook import Workbook
-from tests.book.running_cells import support
-from tests.book.running_cells.answers import BOOK, book_answer
-from tests.book.running_cells.drafts import LOGGED, TEXTS, changed, extended
-from tests.book.running_cells.front_end import Editor
-from tests.book.running_cells.on_site import run
+from tests.support import small_chapters
+from tests.support.blanks import BOOK, book_answer
+from tests.support.drafts import LOGGED, TEXTS, changed, extended
+from tests.support.front_end import Editor
+from tests.support.on_site import run
 
 pytestmark = pytest.mark.slow
 
@@ -80,7 +80,7 @@ def test_the_books_example_keeps_a_variable_that_has_the_same_name():
 @pytest.mark.parametrize("name", ["syncs", "SYNCS"])
 def test_a_notebook_shares_a_global_variable(name, kernel, tmp_path):
     cells = with_drafts(
-        support.BOOK, {"better": f"{COUNTER}\n\n\nextra = int".replace("syncs", name)}
+        small_chapters.BOOK, {"better": f"{COUNTER}\n\n\nextra = int".replace("syncs", name)}
     )
     editor = Editor(kernel, "JupyterLab", tmp_path, cells, 1)
     assert editor.run_all()[-1] == "late 1\n"
@@ -106,7 +106,7 @@ def test_an_error_says_nothing_about_versions(text, monkeypatch):
 
 @pytest.mark.parametrize("cell_id", ["better", "late"])
 def test_a_typo_in_the_running_cell_says_nothing_about_versions(cell_id, kernel, tmp_path):
-    editor = Editor(kernel, "JupyterLab", tmp_path, support.BOOK, 1)
+    editor = Editor(kernel, "JupyterLab", tmp_path, small_chapters.BOOK, 1)
     editor.run_all()
     output = editor.run(editor.edit(cell_id, "batch(", "batch(("))
     assert "SyntaxError" in output and "Python" not in output
@@ -159,7 +159,7 @@ def test_only_the_readers_log_lines_get_the_notice_in_jupyter(kernel, tmp_path):
     ],
 )
 def test_only_a_handler_that_each_load_adds_gets_a_notice(code, has_notice):
-    cells = [support.exported("mine", OWN_LOGGER + code)]
+    cells = [small_chapters.exported("mine", OWN_LOGGER + code)]
     assert (HANDLER_NOTICE in "".join(log_notices([], cells))) == has_notice
 
 
@@ -186,7 +186,7 @@ def test_the_advice_about_a_handler_works_on_the_site(monkeypatch):
 
 
 def test_the_advice_about_a_handler_works_in_jupyter(kernel, tmp_path):
-    editor = Editor(kernel, "JupyterLab", tmp_path, support.BOOK, 1)
+    editor = Editor(kernel, "JupyterLab", tmp_path, small_chapters.BOOK, 1)
     editor.rewrite("naive", f"{editor.source('naive')}\n\n\n{OWN_LOGGER}{ADD_HANDLER}")
     editor.add('mine.warning("my line")')
     outputs = editor.run_all()

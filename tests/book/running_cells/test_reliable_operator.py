@@ -9,7 +9,7 @@ import pytest
 from kcm_book.in_pyodide.examples import shared_names
 from kcm_book.releases import archive
 from kcm_lite.workbook.cells import NOTEBOOKS, code_of, read_cells
-from tests.book.running_cells.on_site import run
+from tests.support.on_site import run
 from tests.support.trials import chosen
 
 pytestmark = pytest.mark.slow

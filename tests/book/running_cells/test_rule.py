@@ -7,8 +7,8 @@ from itertools import count
 import pytest
 
 from kcm_lite.workbook.cells import NOTEBOOKS, Cell
-from tests.book.running_cells.front_end import KINDS, Editor
-from tests.book.running_cells.support import exported, setup
+from tests.support.front_end import KINDS, Editor
+from tests.support.small_chapters import exported, setup
 
 pytestmark = pytest.mark.slow
 

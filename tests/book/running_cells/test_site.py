@@ -18,8 +18,9 @@ from kcm_lite.notebook.downloads import library
 from kcm_lite.sim import sandbox
 from kcm_lite.workbook import editions
 from kcm_lite.workbook.cells import NOTEBOOKS, Cell, read_cells
-from tests.book.running_cells.on_site import run
-from tests.book.running_cells.support import (
+from tests.support.notebooks import read
+from tests.support.on_site import run
+from tests.support.small_chapters import (
     BOOK,
     edition,
     released_solution,
@@ -27,7 +28,6 @@ from tests.book.running_cells.support import (
     save,
     tried_editions,
 )
-from tests.book.support import read
 from tests.support.tools import ROOT
 from tests.support.trials import CHECKS, SKIPPED_CHECKS, chosen
 

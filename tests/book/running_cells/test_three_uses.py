@@ -14,10 +14,10 @@ from kcm_lite.workbook import editions, pythons
 from kcm_lite.workbook.cells import NOTEBOOKS, Cell, book_notebook, source_of
 from kcm_lite.workbook.edits import with_drafts
 from kcm_lite.workbook.workbook import Workbook
-from tests.book.running_cells.answers import BOOK, book_answer
-from tests.book.running_cells.drafts import LOGGED, changed, extended
-from tests.book.running_cells.front_end import write
-from tests.book.running_cells.on_site import run
+from tests.support.blanks import BOOK, book_answer
+from tests.support.drafts import LOGGED, changed, extended
+from tests.support.front_end import write
+from tests.support.on_site import run
 
 pytestmark = pytest.mark.slow
 

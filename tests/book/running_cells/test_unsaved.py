@@ -20,8 +20,8 @@ from kcm_lite.notebook.downloads import library
 from kcm_lite.notebook.grading.work import StudentFolder
 from kcm_lite.workbook import transfer
 from kcm_lite.workbook.cells import code_of, read_cells
-from tests.book.running_cells.front_end import KINDS, Editor, started_kernel
-from tests.book.running_cells.support import BOOK
+from tests.support.front_end import KINDS, Editor, started_kernel
+from tests.support.small_chapters import BOOK
 
 pytestmark = pytest.mark.slow
 

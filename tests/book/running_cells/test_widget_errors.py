@@ -5,8 +5,8 @@ from html import unescape
 import pytest
 
 from kcm_lite.workbook.cells import Cell
-from tests.book.running_cells.front_end import Editor
-from tests.book.running_cells.support import BOOK
+from tests.support.front_end import Editor
+from tests.support.small_chapters import BOOK
 
 pytestmark = pytest.mark.slow
 

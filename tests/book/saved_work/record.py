@@ -11,9 +11,9 @@ from pathlib import Path
 
 from kcm_lite.notebook import download_work, load_work
 from kcm_lite.workbook import transfer
-from tests.book.saved_work.released import IN_JUPYTER, ON_THE_SITE
 from tests.book.saved_work.site import started_site
-from tests.book.saved_work.support import CELLS, chapter, draft, written, zipped
+from tests.support.released_work import IN_JUPYTER, ON_THE_SITE
+from tests.support.saved_work import CELLS, chapter, draft, written, zipped
 
 
 def record(prefix, folder):

@@ -15,11 +15,11 @@ from kcm_book.in_pyodide import saved_work
 from kcm_book.pages import cell_names, checks, part_one
 from kcm_lite.workbook import editions, transfer
 from kcm_lite.workbook.cells import FOLDER, NOTEBOOKS
-from tests.book.saved_work.support import (
+from tests.support.programs import unavailable
+from tests.support.saved_work import (
     CELLS,
     zipped,
 )
-from tests.support.programs import unavailable
 from tests.support.tools import ROOT
 
 

@@ -9,9 +9,9 @@ import pytest
 from kcm_lite.workbook.edits import header
 from kcm_lite.workbook.modules import answer_in
 from kcm_lite.workbook.shapes import is_same_code
-from tests.book.running_cells.answers import BLANKS, book_answer
-from tests.book.running_cells.support import released_source
-from tests.book.saved_work.support import CELLS, draft, text_of
+from tests.support.blanks import BLANKS, book_answer
+from tests.support.saved_work import CELLS, draft, text_of
+from tests.support.small_chapters import released_source
 
 pytestmark = pytest.mark.slow
 

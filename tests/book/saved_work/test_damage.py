@@ -10,7 +10,7 @@ from kcm_lite.notebook import download_work, load_package, load_work
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.workbook import saves, transfer
 from kcm_lite.workbook.cells import CHAPTERS, CellError
-from tests.book.saved_work.support import MINE, chapter, encoded, text_of, written
+from tests.support.saved_work import MINE, chapter, encoded, text_of, written
 
 EDITED = encoded(chapter(4, "job-scratch"))
 NAMES = ["4_job.ipynb", "mine.ipynb"]

@@ -15,7 +15,7 @@ from kcm_lite.notebook.grading import submissions
 from kcm_lite.workbook import images, transfer
 from kcm_lite.workbook.cells import CHAPTERS, book_notebook
 from kcm_lite.workbook.recognition import read_notebook
-from tests.book.saved_work.support import add_cell, book_images, chapter, images_in, written
+from tests.support.saved_work import add_cell, book_images, chapter, images_in, written
 from tests.support.tools import ROOT
 
 

@@ -14,9 +14,8 @@ from kcm_lite.workbook.edits import lost_edits, with_drafts
 from kcm_lite.workbook.modules import assemble
 from kcm_lite.workbook.recognition import recognize
 from kcm_lite.workbook.starters import functions_to_replace, starter
-from tests.book.running_cells.front_end import Editor, started_kernel
-from tests.book.running_cells.support import BOOK, released_notebooks, tried_editions
-from tests.book.saved_work.support import (
+from tests.support.front_end import Editor, started_kernel
+from tests.support.saved_work import (
     CELLS,
     MINE,
     REJECTED,
@@ -30,6 +29,7 @@ from tests.book.saved_work.support import (
     written,
     zipped,
 )
+from tests.support.small_chapters import BOOK, released_notebooks, tried_editions
 
 
 def contents(folder):

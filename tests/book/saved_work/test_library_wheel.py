@@ -9,7 +9,7 @@ import pytest
 
 from kcm_lite.notebook.downloads import library
 from kcm_lite.sim.manifests import examples
-from tests.book.saved_work.support import chapter, written
+from tests.support.saved_work import chapter, written
 from tests.support.tools import ROOT
 
 

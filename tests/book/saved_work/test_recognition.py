@@ -18,10 +18,10 @@ from kcm_lite.workbook.cells import CHAPTERS, code_of, source_of, tags_of
 from kcm_lite.workbook.edits import header
 from kcm_lite.workbook.recognition import read_notebook, recognize, shape_of
 from kcm_lite.workbook.shapes import is_same_code
-from tests.book.running_cells.front_end import Editor, started_kernel
-from tests.book.running_cells.support import released_notebooks, tried_editions
-from tests.book.saved_work.support import CELLS, MINE, add_cell, cell_of, chapter, text_of, written
-from tests.book.saved_work.tools import TOOLS, nb_clean, old_format, several
+from tests.support.front_end import Editor, started_kernel
+from tests.support.notebook_tools import TOOLS, nb_clean, old_format, several
+from tests.support.saved_work import CELLS, MINE, add_cell, cell_of, chapter, text_of, written
+from tests.support.small_chapters import released_notebooks, tried_editions
 from tests.support.trials import trials
 
 BLANK = "your-three-writes"

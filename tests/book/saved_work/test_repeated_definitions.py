@@ -14,9 +14,9 @@ from kcm_lite.notebook import load_package, load_work
 from kcm_lite.notebook.chapter import kernel
 from kcm_lite.notebook.downloads import library
 from kcm_lite.notebook.package import loading
-from tests.book.running_cells import on_site
-from tests.book.running_cells.support import edition, released_source
-from tests.book.saved_work.support import chapter, written, zipped
+from tests.support import on_site
+from tests.support.saved_work import chapter, written, zipped
+from tests.support.small_chapters import edition, released_source
 
 pytestmark = pytest.mark.slow
 

@@ -13,7 +13,7 @@ from kcm_lite.notebook.downloads import download
 from kcm_lite.workbook.cells import NOTEBOOKS
 from kcm_lite.workbook.edits import replacements, with_drafts
 from kcm_lite.workbook.modules import assemble
-from tests.book.saved_work.support import CELLS, draft
+from tests.support.saved_work import CELLS, draft
 from tests.support.trials import trials
 
 pytestmark = pytest.mark.slow

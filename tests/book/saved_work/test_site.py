@@ -19,15 +19,10 @@ from kcm_lite.workbook.cells import MANAGER_CHAPTERS, code_of
 from kcm_lite.workbook.edits import header
 from kcm_lite.workbook.page import Page
 from kcm_lite.workbook.recognition import recognize
-from tests.book.running_cells.support import (
-    released_notebooks,
-    released_solution,
-    released_source,
-    tried_editions,
-)
-from tests.book.saved_work.released import SAVED_WORK, STORAGE
 from tests.book.saved_work.site import faults_in
-from tests.book.saved_work.support import (
+from tests.support.notebook_tools import several
+from tests.support.released_work import SAVED_WORK, STORAGE
+from tests.support.saved_work import (
     CELLS,
     MINE,
     REJECTED,
@@ -40,7 +35,12 @@ from tests.book.saved_work.support import (
     written,
     zipped,
 )
-from tests.book.saved_work.tools import several
+from tests.support.small_chapters import (
+    released_notebooks,
+    released_solution,
+    released_source,
+    tried_editions,
+)
 from tests.support.trials import trials
 
 pytestmark = pytest.mark.slow

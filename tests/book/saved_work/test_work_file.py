@@ -13,7 +13,7 @@ from kcm_lite.notebook import download_manager, download_project, download_work,
 from kcm_lite.notebook.downloads import library
 from kcm_lite.workbook import recognition, transfer
 from kcm_lite.workbook.recognition import shape_of
-from tests.book.saved_work.support import MINE, add_cell, cell_of, chapter, text_of, written
+from tests.support.saved_work import MINE, add_cell, cell_of, chapter, text_of, written
 
 
 def downloads():

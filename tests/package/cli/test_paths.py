@@ -13,8 +13,8 @@ from kcm_lite.cli import main, parser
 from kcm_lite.sim.manifests.examples import FOLDER
 from kcm_lite.sim.manifests.files import read_files
 from kcm_lite.workbook.cells import book_notebook
-from tests.book.saved_work.support import zipped
 from tests.support.commands import run_command, run_unprivileged
+from tests.support.saved_work import zipped
 
 INPUTS = [
     "simulate {}",

@@ -17,7 +17,7 @@ from kcm_lite.notebook.live import SESSION
 from kcm_lite.reconcile.refmanager import classify
 from kcm_lite.reconcile.trackers import mirrors, should_track
 from kcm_lite.sim.cluster import Cluster
-from tests.book.support import copy_repository, exported_cell, read
+from tests.support.notebooks import copy_repository, exported_cell, read
 from tests.support.tools import ROOT
 from tools.trackers import MIRRORED, digests_of, mirrored_files
 

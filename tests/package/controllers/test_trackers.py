@@ -27,7 +27,7 @@ from kcm_lite.reconcile import trackers
 from kcm_lite.reconcile.trackers import mirrors
 from kcm_lite.sim.cluster import Cluster
 from kcm_lite.sim.faults import types as faults
-from tests.book.support import exported_cell, read
+from tests.support.notebooks import exported_cell, read
 from tests.support.releases import release
 from tests.support.storage import volume
 from tests.support.trials import chosen

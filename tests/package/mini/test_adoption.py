@@ -8,8 +8,8 @@ from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import workload
 from kcm_lite.sim import Sandbox
-from tests.book.grading.solutions import FEATURES, solved
-from tests.book.grading.support import manager_of
+from tests.support.edited_managers import manager_of
+from tests.support.solved_features import FEATURES, solved
 
 LABELS = {"app": "batch"}
 

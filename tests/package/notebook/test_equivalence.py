@@ -9,7 +9,7 @@ import sys
 
 import pytest
 
-from tests.book.support import ROOT
+from tests.support.notebooks import ROOT
 
 pytestmark = pytest.mark.slow
 

@@ -5,7 +5,7 @@ import pytest
 
 from kcm_lite.notebook import export_package
 from kcm_lite.notebook.live import SESSION
-from tests.book.support import copy_repository, exported_cell, read
+from tests.support.notebooks import copy_repository, exported_cell, read
 
 pytestmark = pytest.mark.slow
 

@@ -7,7 +7,7 @@ import pytest
 from kcm_lite.workbook.cells import Cell, CellError, read_cells
 from kcm_lite.workbook.edits import edited_cells, lost_edits, with_drafts
 from kcm_lite.workbook.modules import assemble
-from tests.book.running_cells.support import BOOK, exported, save
+from tests.support.small_chapters import BOOK, exported, save
 
 
 def source_of(*texts):

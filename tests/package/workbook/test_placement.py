@@ -19,7 +19,7 @@ from kcm_lite.workbook.edits import with_drafts
 from kcm_lite.workbook.later_versions import repeat
 from kcm_lite.workbook.merge import merge
 from kcm_lite.workbook.modules import assemble, parse
-from tests.book.running_cells.support import exported
+from tests.support.small_chapters import exported
 from tests.support.trials import trials
 
 BOOK = read_cells()

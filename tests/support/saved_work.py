@@ -108,3 +108,15 @@ REJECTED = {
     "has no chapter": lambda folder: written(folder / "4_job.ipynb", {"cells": []}),
 }
 """A function that writes each file which the site and Jupyter both reject, by its message."""
+
+
+def change(folder, old, new):
+    """Replace text in the exported cells of a folder's notebooks."""
+    count = 0
+    for path in folder.glob("*.ipynb"):
+        notebook = json.loads(path.read_bytes())
+        for cell in notebook["cells"]:
+            if (source := "".join(cell["source"])).startswith("#|"):
+                cell["source"], count = source.replace(old, new), count + source.count(old)
+        path.write_text(json.dumps(notebook))
+    assert count

@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 from kcm_lite.notebook.grading.catalog import FEATURE_CELLS as FEATURES
-from tests.book.grading.support import CELLS
-from tests.book.support import read, solve_exercises
+from tests.support.edited_managers import CELLS
+from tests.support.notebooks import read, solve_exercises
 
 PAGE = read("7_run_your_manager")
 solve_exercises(PAGE)

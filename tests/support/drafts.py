@@ -1,7 +1,7 @@
 """Edits to the book's cells, as the texts of the site's editors."""
 
 from kcm_lite.workbook.edits import header
-from tests.book.running_cells.answers import BOOK
+from tests.support.blanks import BOOK
 
 TEXTS = {cell.id: cell.source[len(header(cell)) :] for cell in BOOK}
 LOGGED = "def logged(function):\n    function.is_logged = True\n    return function\n"
