@@ -32,7 +32,7 @@ ROOT = Path(__file__).resolve().parents[1]
 SUBJECTS = {
     "mini": ("kcm_lite/mini", "tests/package/mini"),
     "rules": ("kcm_lite/mini", "tests/package/mini/test_chapters.py"),
-    "toolkit": ("kcm_lite/notebook/template/my_manager", "tests/book/operator_project"),
+    "toolkit": ("kcm_lite/notebook/template/my_manager", "tests/package/notebook/template"),
 }
 PYTEST = ["-qx", "-m", "not slow", "--tb=line", "--disable-plugin-autoload", "-p", "kcm-lite"]
 

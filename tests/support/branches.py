@@ -13,7 +13,7 @@ from collections.abc import Generator
 import coverage
 import pytest
 
-MEASURED = ("tests/package/mini/", "tests/book/operator_project/")
+MEASURED = ("tests/package/mini/", "tests/package/notebook/template/")
 measurement = coverage.Coverage(data_suffix=True)
 
 

@@ -1,1 +1,1 @@
-"""The exercises' checkers accept correct answers, and explain mistakes."""
+"""The starters and the solutions of the book's exercises."""

@@ -1,1 +1,1 @@
-"""The rules of ``check_manager``, and ``kcm-lite check-notebooks``."""
+"""What the pages say about the rules of ``check_manager``."""

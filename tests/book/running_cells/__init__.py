@@ -1,1 +1,1 @@
-"""A reader runs and edits the first part's cells, in a kernel or as on the site."""
+"""A reader runs and edits the cells of the book's pages."""

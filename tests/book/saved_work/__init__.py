@@ -1,1 +1,1 @@
-"""A reader saves work and loads it, on the site and in Jupyter."""
+"""The site stores, saves and loads a reader's work."""

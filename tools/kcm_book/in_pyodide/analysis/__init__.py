@@ -23,5 +23,5 @@ It has these limits:
   imports.
 - It takes a draft from an earlier edition as it is, until a run has merged it.
 
-Test it in ``tests/book/running_cells/test_analysis.py``, which needs no browser.
+Test it in ``tests/book/running_cells/test_editor_analysis.py``, which needs no browser.
 """

@@ -1,6 +1,7 @@
 """How the site stores a reader's work: typing, drafts, saving and loading, under Node.
 
-tests/book/running_cells/test_site.py runs the cells, and tests/browser has the controls.
+tests/book/running_cells/test_first_part_on_site.py runs the cells, and tests/browser has the
+controls.
 """
 
 import json

@@ -7,7 +7,7 @@ from urllib.parse import parse_qs, urlsplit
 
 import pytest
 
-from tests.book.operator_project.rig import with_rig
+from tests.package.notebook.template.rig import with_rig
 
 
 @pytest.mark.parametrize(

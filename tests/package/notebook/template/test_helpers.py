@@ -5,7 +5,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from tests.book.operator_project.rig import with_rig
+from tests.package.notebook.template.rig import with_rig
 
 # These rules are the toolkit's own, so the other servers would add nothing.
 in_sandbox = pytest.mark.parametrize("on_server", ["sandbox"], indirect=True)

@@ -8,7 +8,7 @@ import pytest
 from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import check_manager, manager_rules
 from kcm_lite.notebook.rules.catalog import FEATURES, RULES
-from tests.book.grading import full_manager
+from tests.package.notebook.rules import full_manager
 from tests.support.edited_managers import CELLS, check, edited, failed
 from tests.support.notebooks import read
 

@@ -7,7 +7,7 @@ from copy import deepcopy
 import pytest
 
 from kcm_lite.notebook.downloads import project
-from tests.book.operator_project.rig import deployment_spec, with_rig
+from tests.package.notebook.template.rig import deployment_spec, with_rig
 
 GUIDE = project.TEMPLATE / "TOOLKIT.md.txt"
 PROBE = {"tcpSocket": {"port": 1}}

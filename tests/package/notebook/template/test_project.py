@@ -49,7 +49,7 @@ def installed(archive):
     """The project, and the output of the README's first block."""
     folder = unpack(archive, archive.parent)
     # The book's build has already searched this operator for faults, on page 9.
-    # tests/book/grading runs every rule, so a few show that the download has the reader's code.
+    # ../rules/ runs every rule, so a few show that the download has the reader's code.
     subset = "((test_operator or test_website) and not no_crash) or survives_a"
     selection = trials(f"export PYTEST_ADDOPTS='-k \"{subset}\"'\n", full="")
     return folder, shell(selection + sh_blocks(folder / "README.md")[0], folder)

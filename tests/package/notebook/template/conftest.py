@@ -9,7 +9,7 @@ from kcm_lite.notebook.package import loading
 from kcm_lite.sim import Sandbox
 from kcm_lite.testing.served import served
 from kcm_lite.workbook.cells import read_cells
-from tests.book.operator_project.rig import loaded_names
+from tests.package.notebook.template.rig import loaded_names
 from tests.support.controlplane import ABSENT_COMPONENTS
 from tests.support.loops import run_and_disconnect
 

@@ -10,7 +10,7 @@ from kcm_lite import workload
 from kcm_lite.notebook.package import loading
 from kcm_lite.sim import Sandbox
 from kcm_lite.workbook.cells import read_cells
-from tests.book.operator_project.rig import loaded_names
+from tests.package.notebook.template.rig import loaded_names
 
 START = "2026-01-01T00:00:00Z"
 

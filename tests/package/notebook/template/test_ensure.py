@@ -6,7 +6,7 @@ from functools import reduce
 
 import pytest
 
-from tests.book.operator_project.rig import ROLE, deployment_spec, with_rig
+from tests.package.notebook.template.rig import ROLE, deployment_spec, with_rig
 from tests.support.trials import trials
 
 ANN = [{"kind": "User", "name": "ann"}]

@@ -16,7 +16,7 @@ from kcm_lite.notebook.downloads import library, names, project
 from kcm_lite.notebook.package import loading
 from kcm_lite.sim import Sandbox
 from kcm_lite.workbook.cells import read_cells
-from tests.book.operator_project.rig import loaded_names
+from tests.package.notebook.template.rig import loaded_names
 from tests.support.controlplane import control_plane
 from tests.support.operator import install, running
 from tests.support.project import unpack

@@ -1,6 +1,6 @@
 """How the site runs a cell of the first part, under CPython and without a browser.
 
-tests/book/saved_work/test_site.py covers how the site stores, saves and loads the reader's edits.
+tests/book/saved_work/test_site_storage.py covers how the site stores, saves and loads edits.
 """
 
 import base64

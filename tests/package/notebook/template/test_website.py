@@ -16,8 +16,8 @@ from kcm_lite.notebook.downloads import project
 from kcm_lite.notebook.package import loading
 from kcm_lite.sim import Sandbox
 from kcm_lite.workbook.cells import read_cells
-from tests.book.operator_project.rig import loaded_names
 from tests.package.mini.workloads import crd
+from tests.package.notebook.template.rig import loaded_names
 from tests.support import guides
 from tests.support.small_chapters import edition, tried_operators
 from tests.support.trials import trials

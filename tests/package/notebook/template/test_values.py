@@ -4,8 +4,8 @@ from copy import deepcopy
 
 import pytest
 
-from tests.book.operator_project.rig import deployment_spec, with_rig
 from tests.package.mini.workloads import crd
+from tests.package.notebook.template.rig import deployment_spec, with_rig
 
 
 @with_rig

@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from tests.book.operator_project.rig import with_rig
+from tests.package.notebook.template.rig import with_rig
 from tests.support.trials import trials
 
 in_sandbox = pytest.mark.parametrize("on_server", ["sandbox"], indirect=True)
