@@ -30,6 +30,7 @@ RUN_LAST = [
     "fidelity/recorded_runs",
     "fidelity/recorded_functions",
     "package/controllers",
+    "package/whatif",
     "package/cli",
 ]
 
@@ -61,7 +62,7 @@ def pytest_itemcollected(item):
 def pytest_collection_modifyitems(items):
     """End with tests that keep a core busy. In CI, the browser runs while the others wait."""
     positions = {ROOT / "tests" / name: index for index, name in enumerate(RUN_LAST, start=1)}
-    items.sort(key=lambda item: positions.get(item.path.parent, 0))
+    items.sort(key=lambda item: max(positions.get(folder, 0) for folder in item.path.parents))
 
 
 def pytest_report_teststatus(report):

@@ -1,7 +1,7 @@
 """Cases that are about a library call and not about a cluster.
 
 The two about leader election, LE-CRASH-SKEW and LE-RENEW-DEADLINE, need several managers: see
-``test_sim_replicas.py``.
+``tests/package/sim/manager/test_replicas.py``.
 """
 
 from __future__ import annotations

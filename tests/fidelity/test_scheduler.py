@@ -1,7 +1,7 @@
 """The simulated scheduler makes the same decisions as kube-scheduler.
 
 Version 1.36 changed the score for balanced allocation, so the pods whose scores are compared here
-request no resources. `tests/package/sim/test_scoring.py` covers that score.
+request no resources. `tests/package/sim/scheduler/test_scoring.py` covers that score.
 """
 
 import random

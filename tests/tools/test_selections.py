@@ -64,5 +64,5 @@ def test_every_subpackage_has_quick_tests():
     names = [path.parent.name for path in ROOT.glob("kcm_lite/[a-z]*/__init__.py")]
     assert names
     for name in names:
-        sources = [path.read_bytes() for path in ROOT.glob(f"tests/package/{name}/test_*.py")]
+        sources = [path.read_bytes() for path in ROOT.glob(f"tests/package/{name}/**/test_*.py")]
         assert not all(NO_QUICK_TESTS.search(source) for source in sources), name

@@ -11,6 +11,6 @@
 ``Cluster.apply``, `dumps` decides whether it resumes, and fits the dump to the cluster's own nodes
 and objects.
 
-``tests/package/sim/test_round_trips.py`` exports seeded runs, and loads them again. Unless a dump
-looks healthy, it must reach the outcome of its original run, or get a note.
+``tests/package/sim/snapshots/test_round_trips.py`` exports seeded runs, and loads them again.
+Unless a dump looks healthy, it must reach the outcome of its original run, or get a note.
 """

@@ -1,4 +1,4 @@
-"""The sockets that a simulation allows. `../sim/test_blocking_calls.py` has the others."""
+"""The sockets that a simulation allows. `../sim/sandbox/test_blocking_calls.py` has the others."""
 
 import bdb
 import logging

@@ -528,7 +528,7 @@ def test_all_at_once_heals_and_shows_in_the_timeline() -> None:
 
 SCRIPT = """
 import hashlib
-from tests.package.sim.test_faults import troubled
+from tests.package.sim.faults.test_faults import troubled
 text = "\\n".join(map(repr, troubled({seed}).cluster.trace.records))
 print(hashlib.sha256(text.encode()).hexdigest())
 """

@@ -24,7 +24,7 @@ from tests.support.trials import chosen
 
 pytestmark = pytest.mark.slow
 
-FLEET = Path(__file__).parents[3] / "examples/fleet"
+FLEET = Path(__file__).parents[4] / "examples/fleet"
 WORKLOADS = {
     "deployment": [
         lambda cluster: cluster.apply(deployment(1)),

@@ -16,7 +16,7 @@ from kcm_lite.sim.scenario.run import Run, run_scenario
 
 pytestmark = pytest.mark.slow
 
-DAY = Path(__file__).parents[3] / "examples" / "busy-day.yaml"
+DAY = Path(__file__).parents[4] / "examples" / "busy-day.yaml"
 HOURS = 2.75
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from kcm_lite.mini.client import ignoring
 from kcm_lite.mini.objects import timestamp
-from tests.package.testing.cronjob_operator import search_cronjobs, seconds
+from tests.package.testing.faultsearch.cronjob_operator import search_cronjobs, seconds
 from tests.support.trials import chosen
 from tests.support.widget_search import CREATE, KEY, change, create, delete, report, search
 

@@ -40,7 +40,7 @@ from tests.support.remote import manager
 
 pytestmark = pytest.mark.slow
 
-ROOT = Path(__file__).parents[3]
+ROOT = Path(__file__).parents[4]
 
 
 class Proxy:

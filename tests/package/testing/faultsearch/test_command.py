@@ -22,7 +22,7 @@ from tests.support.manifests import crd, widget
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:kcm-lite. only")]
 
-KOPF = Path(__file__).parents[2] / "support" / "kopf_operator.py"
+KOPF = Path(__file__).parents[3] / "support" / "kopf_operator.py"
 CRD = json.dumps(crd("a", {"x-kubernetes-preserve-unknown-fields": True}))
 CREATE = json.dumps(widget("a"))
 
