@@ -88,6 +88,18 @@ def drop_thebe(
     ]
 
 
+def drop_unused_tabs(
+    app: Sphinx, pagename: str, templatename: str, context: dict[str, Any], doctree: object
+) -> None:
+    """Leave out sphinx-design's script for tabs, unless the page has some."""
+    if "sd-tab-set" not in context.get("body", ""):
+        context["script_files"] = [
+            script
+            for script in context["script_files"]
+            if "design-tabs" not in str(getattr(script, "filename", script))
+        ]
+
+
 def setup(app: Sphinx) -> dict[str, Any]:
     """Register everything with Sphinx."""
     os.environ.update(KERNEL_ENVIRONMENT)
@@ -123,6 +135,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
         app.connect("config-inited", listener)
     app.connect("html-page-context", add_footer)
     app.connect("html-page-context", drop_thebe, priority=900)
+    app.connect("html-page-context", drop_unused_tabs, priority=900)
     app.connect("html-page-context", navigation.share_navigation({}))
     app.connect("html-page-context", navigation.skip_sections)
     app.connect("html-page-context", source_pages.correct_links_to_reference)
