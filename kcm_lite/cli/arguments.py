@@ -163,7 +163,7 @@ def parser() -> argparse.ArgumentParser:
     )
     manager.set_defaults(run=partial(run_command, "checkmanager"))
     manager.add_argument(
-        "folder", metavar="FOLDER", type=_path, help="the folder with the saved notebooks"
+        "folder", metavar="FOLDER", type=_path, help="the folder with the notebooks"
     )
     export = commands.add_parser(
         "export",
