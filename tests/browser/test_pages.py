@@ -14,14 +14,12 @@ import kcm_lite
 from kcm_book.releases import archive
 from tests.browser.conftest import KINDS_OF_PAGE, Watched, built_pages
 from tests.browser.links import dead_links
-from tests.support.browser import moved_pages, new_context
+from tests.support.browser import PAGE_BUDGET, moved_pages, new_context
 from tests.support.tools import ROOT
 from tests.support.trials import evenly_spaced, trials
 
 pytestmark = pytest.mark.book
 
-PAGE_BUDGET = 1_500_000
-"""Bytes that a page may weigh without the scripts and styles that all pages share."""
 SHARED_BUDGET = 1_980_000
 """Bytes of all that a page loads besides itself, without compression; 1.5 MB of them draw plots."""
 

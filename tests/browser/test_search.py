@@ -11,8 +11,7 @@ from sphinx.search.en import english_stopwords
 from kcm_book.pages.search import GLOSSARY
 from kcm_lite.notebook.calls.names import go_functions
 from tests.browser.conftest import Watched
-from tests.browser.test_pages import PAGE_BUDGET
-from tests.support.browser import new_context
+from tests.support.browser import PAGE_BUDGET, new_context
 from tests.support.tools import ROOT
 from tests.support.trials import trials
 

@@ -9,6 +9,8 @@ from tests.support.tools import ROOT
 
 # In milliseconds. A busy machine can take longer to load a page than Playwright waits by default.
 TIMEOUT = 120_000
+PAGE_BUDGET = 1_500_000
+"""Bytes that a page may weigh without the scripts and styles that all pages share."""
 FLAGS = [
     "--headless",
     "--disable-gpu",
