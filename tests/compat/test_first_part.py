@@ -9,6 +9,7 @@ import pytest
 from kcm_book.releases import archive
 from kcm_book.releases.notebooks import results
 from kcm_lite.notebook.chapter.folder import Folder
+from kcm_lite.notebook.chapter.offpage import HOW_TO_DROP
 from kcm_lite.notebook.downloads.wheel import package_files
 from kcm_lite.workbook.cells import FOLDER
 from tests.support.project import sh_blocks, shell
@@ -40,10 +41,16 @@ CHANGED = {
 }
 PAGES = chosen(range(1, 10), usual=[1, 7, 8])
 """The first chapter, the finished manager, which builds on the others, and the operator."""
+UNSAVED = re.compile(rf"Unsaved edits in use: .*\n{re.escape(HOW_TO_DROP)}\n")
+"""The run pastes the solutions without saving them, so each check names them first."""
 
 
 def recorded(edition):
     return json.loads((archive.folder_of(edition.release) / "first_part.json").read_bytes())
+
+
+def without_notices(outputs):
+    return {cell_id: UNSAVED.sub("", text) for cell_id, text in outputs.items()}
 
 
 def without_hashes(outputs):
@@ -77,7 +84,7 @@ def test_a_stored_notebook_prints_what_it_printed(tmp_path, edition, name):
     for (release, cell_id), text in CHANGED.items():
         if release == edition.release and expected.pop(cell_id, None):
             assert text in " ".join(actual.pop(cell_id).split())
-    assert without_hashes(actual) == without_hashes(expected)
+    assert without_hashes(without_notices(actual)) == without_hashes(without_notices(expected))
 
 
 def test_the_guides_recipe_keeps_an_answer_through_git_pull(tmp_path):
