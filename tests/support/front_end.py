@@ -108,7 +108,9 @@ class Editor:
         self._deleted, self._handles, self._saved_at = [], {}, count(1)
         folder.mkdir(exist_ok=True)
         for number, name in enumerate(NOTEBOOKS, 1):
-            write(folder / f"{name}.ipynb", [cell for cell in book if cell.chapter == number])
+            cells = [cell for cell in book if cell.chapter == number]
+            first = Cell(number, f"setup-{number}", f"open_chapter({number})")
+            write(folder / f"{name}.ipynb", cells or [first])  # an empty chapter is an error
         self.connect(folder)
 
     def connect(self, cwd):
