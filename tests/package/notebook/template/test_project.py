@@ -17,8 +17,7 @@ from itertools import groupby
 
 import pytest
 
-from kcm_lite.notebook.chapter.folder import Folder
-from kcm_lite.notebook.downloads import library, project, saving
+from kcm_lite.notebook.downloads import library, project
 from kcm_lite.notebook.package import loading
 from kcm_lite.workbook.cells import read_cells
 from tests.support import guides
@@ -221,7 +220,6 @@ def test_an_installed_kcm_lite_gives_the_same_download(folder, tmp_path, monkeyp
     code = f"import time; time.time = lambda: {now}\n"
     code += f"from kcm_lite.notebook import download_project; download_project({str(tmp_path)!r})"
     shell(f"{folder}/.venv/bin/python -c {shlex.quote(code)}", tmp_path)
-    notebooks = saving.notebook_files(Folder(ROOT / "book"), None, pytest.fail)
-    here = project.build(read_cells(), tmp_path / "here", notebooks=notebooks)
+    here = project.build(read_cells(), tmp_path / "here")  # that folder has no notebooks
     # In CI, pytest would take more than half an hour to show how megabytes differ.
     assert filecmp.cmp(here, tmp_path / "my-operator.zip", shallow=False)
