@@ -68,7 +68,7 @@ NAMESPACED = {
     "Job",
 }
 
-# The package's name with hyphens, unless it is part of another, as kcm_lite.mini is
+# The package's name with hyphens, unless it is part of another package
 USER_AGENT = "my-manager" if "." in __package__ else __package__.replace("_", "-")
 
 
