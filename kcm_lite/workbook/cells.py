@@ -65,7 +65,7 @@ class Cell:
     debugger_file: str = ""
     """The file in which Jupyter's debugger has put the cell's text, if it has."""
     shape: str = ""
-    """Without its notebook, one of the book's plain cells has this digest instead of a text."""
+    """If a chapter's file is missing, its plain cells have this digest instead of their source."""
 
     @property
     def module(self) -> str:

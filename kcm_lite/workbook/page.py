@@ -187,7 +187,7 @@ class Page:
 
 
 def has_text(saved: Cell, source: str) -> bool:
-    """Return whether a text is that of a saved cell, or of the cell for which that stands in."""
+    """Return whether some source code matches a saved cell, or the digest of a stand-in."""
     if is_same_text(saved.source, source):
         return True
     return bool(saved.shape) and saved.shape == shape(source)

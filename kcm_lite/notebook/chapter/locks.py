@@ -25,7 +25,7 @@ def hold(path: Path) -> None:
     if earlier := _held.pop(path, None):  # someone has removed or replaced the file
         earlier.close()
     _held[path] = file = path.open("wb")
-    path.chmod(0o644)  # whoever can read the notebooks must be able to test it
+    path.chmod(0o644)  # other users' commands must be able to test the lock
     if sys.platform != "win32":  # there, an open file is a lock
         import fcntl
 

@@ -83,13 +83,13 @@ def test_a_students_unreadable_folder_does_not_stop_the_others(paths):
 
 
 def test_a_link_to_a_folder_is_followed_unless_it_is_a_loop():
-    for name in "app", "shared":
+    for name in "app", "common":
         Path(name).mkdir()
-    shutil.copy(FOLDER / "web.yaml", "shared")
-    Path("app/base").symlink_to("../shared")
-    Path("shared/back").symlink_to("../app")
+    shutil.copy(FOLDER / "web.yaml", "common")
+    Path("app/base").symlink_to("../common")
+    Path("common/back").symlink_to("../app")
     documents, skipped = read_files(["app"])
-    assert len(documents) == len(read_files(["shared/web.yaml"])[0])
+    assert len(documents) == len(read_files(["common/web.yaml"])[0])
     assert [item.path for item in skipped] == ["app/base/back"]
 
 
