@@ -13,8 +13,12 @@ from functools import lru_cache
 
 from kcm_lite.api.codec.yaml import Document
 
+POST_RENDERED = "generated-by-postrender"
+"""Stands in for the folder of an object that a post-renderer of Helm 4 adds. It names no chart."""
+
 _SOURCE = re.compile(
-    r"^\ufeff?# Source: (?:(?P<chart>[^/\n]+)/(?:charts/[^/\n]+/)*)?(?P<folder>templates|crds)/",
+    r"^\ufeff?# Source: (?:(?P<chart>[^/\n]+)/(?:charts/[^/\n]+/)*)?"
+    rf"(?P<folder>templates|crds|{POST_RENDERED})(?:/|-\d+\.yaml)",
     re.MULTILINE,
 )
 _NO_CONTENT = re.compile(r"(?:[\s\ufeff]+|#[^\n]*|---)*")  # blank lines, comments and separators
@@ -46,7 +50,7 @@ def _comment_of(document: Document) -> re.Match[str] | None:
 
 
 def source_folder(document: Document) -> str:
-    """Return ``templates`` or ``crds``, or an empty string if a document has no such comment."""
+    """Return ``templates``, ``crds`` or `POST_RENDERED`, or an empty string without a comment."""
     comment = _comment_of(document)
     return comment["folder"] if comment else ""
 

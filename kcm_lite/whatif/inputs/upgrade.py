@@ -48,7 +48,12 @@ from kcm_lite.sim.manifests.reading import (
 from kcm_lite.sim.manifests.rejections import QUOTE
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.whatif.inputs.helmchecks import already_unnamed, unknown_kinds, unowned_namespaces
-from kcm_lite.whatif.inputs.rendered import source_chart, source_folder, upgraded_charts
+from kcm_lite.whatif.inputs.rendered import (
+    POST_RENDERED,
+    source_chart,
+    source_folder,
+    upgraded_charts,
+)
 
 NOT_RELEASED = {"Node", "Event"}
 """Kinds that describe the cluster, so nobody expects them in the new manifests."""
@@ -178,7 +183,7 @@ def _in_release(
     Args:
         owner: The release's name and namespace, if an export shows them.
     """
-    charts = upgraded_charts((d for _, d in running if not is_export(d.raw)), new.documents)
+    charts = _charts_of_release(running, new)
     # A document without Helm's comment belongs to the release if the new version applies it too.
     applied = {_identity(obj) for obj, d in new.items if not (charts and source_folder(d))}
     for obj, d in running:
@@ -186,11 +191,32 @@ def _in_release(
         if is_export(d.raw):
             is_member = is_owned
         elif source_folder(d):
-            is_member = source_chart(d) in charts
+            is_member = source_chart(d) in charts or source_folder(d) == POST_RENDERED
         else:
             is_member = is_owned or _identity(obj) in applied or not (charts or owner)
         if is_member:
             yield obj, d
+
+
+def _charts_of_release(running: Sequence[Item], new: Release) -> set[str]:
+    """Return the charts of the old release, or none if its objects lack Helm's comment.
+
+    After kustomize or a post-renderer, the comments that remain belong to hooks or other charts.
+    """
+    charts = upgraded_charts((d for _, d in running if not is_export(d.raw)), new.documents)
+    old = {_identity(obj): d for obj, d in running if not is_hook(d)}
+    with_objects = charts & {source_chart(d) for d in old.values() if source_folder(d)}
+    if with_objects.intersection(filter(None, map(source_chart, new.documents))):
+        return charts
+    items = [(obj, d) for obj, d in new.items if not is_hook(d)]
+    rendered = [obj for obj, d in items if source_folder(d)]
+    if items and not rendered and not with_objects:  # both versions have comments only on hooks
+        return set()
+    objects = rendered or [obj for obj, _ in items]
+    # Workloads decide, because an object such as a quota is often beside both versions.
+    workloads = [obj for obj in objects if isinstance(obj, Object) and pod_template(obj)]
+    shared = [old[key] for key in map(_identity, workloads or objects) if key in old]
+    return set() if shared and not any(map(source_folder, shared)) else charts
 
 
 def check_tool_is_clear(release: Release, running: Sequence[Item]) -> None:
@@ -205,7 +231,8 @@ def check_tool_is_clear(release: Release, running: Sequence[Item]) -> None:
     for obj, d in _in_release(running, release, None):
         _, kind, _, name = key = _identity(obj)
         is_deleted = key in omitted and not is_hook(d) and not is_kept(annotations_of(d))
-        if is_deleted and kind in CONTENTS and source_folder(d):
+        # Helm never deletes the CRDs of a chart's crds folder.
+        if is_deleted and kind in CONTENTS and source_folder(d) not in ("", "crds"):
             text = (
                 f"{kind}/{name} ({d.where}) has left the chart, so Helm would delete it, but "
                 "kubectl would keep it; only some new documents have a # Source: comment, "

@@ -133,3 +133,64 @@ def test_mixed_input_runs_if_helm_would_keep_the_data_too(other):
 
 def test_a_chart_can_be_the_background_of_plain_manifests():
     assert check(chart("db", CLAIM) + plain(WEB), plain(deployment(2))).code == 0
+
+
+def test_mixed_input_runs_if_a_crd_leaves_the_crds_folder():
+    crds = chart("shop", crd("shop", {})).replace("/templates/", "/crds/")
+    assert check(crds + chart("shop", WEB), chart("shop", WEB) + plain(PRIORITY)).code == 0
+
+
+def test_a_post_renderer_can_leave_the_comment_only_on_hooks():
+    hook = chart("shop", helm_hook(config_map(), "pre-upgrade"))
+    report = check(plain(WEB, CLAIM) + hook, plain(WEB) + hook, "--apply-with", "helm3")
+    assert (report.code, deleted(report)) == (1, ["PersistentVolumeClaim/data"])
+
+
+@pytest.mark.parametrize("new", [plain(WEB), chart("shop", WEB)], ids=["plain", "rendered"])
+def test_a_chart_stays_beside_a_release_without_comments(new):
+    report = check(plain(WEB, config_map()) + chart("db", CLAIM), new, "--apply-with", "helm")
+    assert (report.code, deleted(report)) == (0, ["ConfigMap/a"])
+
+
+def test_a_plain_document_in_both_versions_does_not_hide_a_renamed_chart():
+    new = chart("store", deployment(1, "store")) + plain(PRIORITY)
+    assert check(chart("shop", WEB, CLAIM) + plain(PRIORITY), new).code == 2
+
+
+def test_the_release_includes_what_a_post_renderer_of_helm_4_adds():
+    def added(raw):
+        return f"---\n# Source: generated-by-postrender-2.yaml\n{json.dumps(raw)}\n"
+
+    report = check(added(CLAIM) + chart("shop", WEB), added(config_map()) + chart("shop", WEB))
+    assert (report.code, deleted(report)) == (1, ["PersistentVolumeClaim/data"])
+
+
+def test_a_matching_chart_is_the_release_even_if_it_keeps_no_object():
+    report = check(chart("shop", CLAIM) + plain(WEB), chart("shop", WEB))
+    assert report.code == 1 and "invalid ownership metadata" in report.out
+
+
+@pytest.mark.parametrize("other", ["", chart("db", config_map())], ids=["alone", "beside a chart"])
+def test_a_post_rendered_release_can_rename_all_of_its_objects(other):
+    hook = chart("shop", helm_hook(config_map("hook"), "pre-upgrade"))
+    new = plain(deployment(1, "store")) + hook
+    report = check(plain(WEB, CLAIM) + hook + other, new, "--apply-with", "helm3")
+    assert (report.code, deleted(report)) == (1, ["PersistentVolumeClaim/data", "Deployment/web"])
+
+
+def test_a_claim_stays_beside_a_chart_that_has_only_hooks():
+    hook = chart("shop", helm_hook(config_map(), "pre-upgrade"))
+    report = check(hook + plain(CLAIM), hook)
+    assert (report.code, deleted(report)) == (0, [])
+
+
+def test_a_shared_quota_does_not_hide_a_chart_whose_objects_kustomize_renames():
+    new = plain(deployment(1, "store"), QUOTA)
+    report = check(chart("shop", WEB, CLAIM) + plain(QUOTA), new, "--apply-with", "helm")
+    assert (report.code, deleted(report)) == (1, ["PersistentVolumeClaim/data", "Deployment/web"])
+
+
+def test_a_renamed_chart_cannot_take_over_a_quota():
+    new = chart("store", deployment(1, "store"), QUOTA)
+    report = check(chart("shop", WEB, CLAIM) + plain(QUOTA), new)
+    assert report.code == 1 and "invalid ownership metadata" in report.out
