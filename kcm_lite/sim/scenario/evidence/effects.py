@@ -22,6 +22,7 @@ from kcm_lite.trace import ApiWrite, Refusal
 
 EFFECT = "effect"
 """The subject of the implicit assertion that an action or a fault has had an effect."""
+_UNCOUNTED_VERBS = ("get", "list", "deletecollection")  # a writes assertion does not accept these
 
 
 def missing_effects(cluster: Cluster, scenario: Scenario) -> Iterator[Outcome]:
@@ -56,7 +57,7 @@ def _actions_without_object(cluster: Cluster, scenario: Scenario) -> Iterator[Ou
 
 
 def _unknown_target(vocabulary: Vocabulary, step: Step) -> str:
-    """Say if the object, node or pod that an action selects has never existed."""
+    """Say if the object, container, node or pod that an action selects has never existed."""
     cluster, args = vocabulary.cluster, step.args
     namespace = args.get("namespace") or cluster.namespace
     for node in [args["node"]] if "node" in args else args.get("nodes", ()):
@@ -73,7 +74,9 @@ def _unknown_target(vocabulary: Vocabulary, step: Step) -> str:
         resource = resource_named(args["kind"], cluster.server.kinds)
     except Unknown:  # its CRD has been deleted
         return ""
-    return vocabulary.unknown_object((resource.kind, namespace * resource.namespaced, args["name"]))
+    key = resource.kind, namespace * resource.namespaced, args["name"]
+    container = args.get("container", "*")
+    return vocabulary.unknown_object(key) or vocabulary.unknown_container(key, container)
 
 
 def _expects(cluster: Cluster, expectation: Expectation, refusal: Refusal) -> bool:
@@ -99,7 +102,7 @@ def _unfired_faults(cluster: Cluster, scenario: Scenario) -> Iterator[Outcome]:
             reason = "the run ended before the fault started; start it earlier, or increase until"
         else:
             reason = "the fault affected nothing; correct its keys or its time"
-            if getattr(fault, "verb", "get") not in ("get", "list"):  # no assertion counts reads
+            if getattr(fault, "verb", "get") not in _UNCOUNTED_VERBS:
                 reason += ", or assert with writes and count: 0 that its request never occurs"
         text = f"{fault.fault} at {stamp(fault.at)}"
         yield _failure(where, text, min(fault.at, cluster.now), reason)

@@ -72,6 +72,18 @@ class Vocabulary:
             return f'no {kind} named "{name}" existed in {namespace} {hint}'
         return _unknown(kind, name, names)
 
+    def unknown_container(self, key: Key, container: str) -> str:
+        """Say if no version of a pod or a workload has had this container. ``*`` matches all."""
+        if container == "*":
+            return ""
+        kind, namespace, name = key
+        names: set[str] = set()
+        for _, obj in accepted_writes(self.cluster.trace, namespace=namespace, name=name):
+            pod = obj if isinstance(obj, Pod) else pod_template(obj)
+            if pod and kind == obj.KIND:
+                names.update(c.name for c in (*pod.spec.init_containers, *pod.spec.containers))
+        return _unknown("container", container, names) if names else ""
+
     def doubts(
         self, subject: str, terms: Mapping[str, Any], end: float
     ) -> Iterator[tuple[str, str]]:

@@ -3,7 +3,7 @@
 import pytest
 
 from kcm_lite.cli import main
-from tests.support.manifests import config_map, crd, deployment, manifest, widget
+from tests.support.manifests import config_map, crd, deployment, manifest, pod_with, widget
 from tests.support.simulate import save, simulate_scenario
 
 pytestmark = pytest.mark.usefixtures("in_tmp_path")
@@ -32,6 +32,7 @@ def failures(*expect, **keys):
     ("action", "reason"),
     [
         (TYPO, 'no Deployment named "wbe" existed during the run (did you mean "web"?)'),
+        (TYPO | WEB | {"container": "wbe"}, 'no container named "wbe" existed during the run'),
         ({"do": "status", "kind": "deploy", "name": "wbe"}, 'no Deployment named "wbe"'),
         ({"do": "restart", **WEB, "namespace": "shop"}, 'did you mean "demo/web"?'),
         ({"do": "delete", "kind": "Widget", "name": "b"}, 'no Widget named "b"'),
@@ -44,6 +45,19 @@ def failures(*expect, **keys):
 )
 def test_an_action_fails_if_its_object_never_existed(action, reason):
     assert reason in failures(actions=[{"at": 5} | action])["actions[0]"]
+
+
+@pytest.mark.parametrize("container", ["*", "setup"])
+def test_an_image_can_be_rejected_for_a_container_that_has_existed(container):
+    spec = {"initContainers": [{"name": "setup", "image": "app:1"}]}
+    pod = {"kind": "Pod", "name": "p"}
+    actions = [
+        {"at": 1, "do": "create", "object": pod_with(**spec)},
+        {"at": 2, "do": "delete", **pod, "gracePeriodSeconds": 0},
+        {"at": 5, "do": "setImage", **pod, "container": container, "image": "app:2"},
+    ]
+    report = simulate_scenario(deployment(1), actions=actions, until=20, expect=[HEALTHY])
+    assert report.code == 0 and "1 action was rejected" in report.out
 
 
 def test_other_rejections_pass():
@@ -95,10 +109,10 @@ def test_a_fault_must_fire_unless_that_is_uncertain(fault, reason):
     assert reason in failed["faults[0]"] if reason else not failed
 
 
-@pytest.mark.parametrize(("verb", "is_write"), [("delete", True), ("get", False), ("list", False)])
-def test_only_a_fault_for_writes_suggests_a_writes_assertion(verb, is_write):
+@pytest.mark.parametrize("verb", ["delete", "deletecollection", "get", "list"])
+def test_a_writes_assertion_is_suggested_only_for_a_verb_that_it_accepts(verb):
     failed = failures(faults=[NO_DELETES | {"verb": verb, "at": 10}])
-    assert ("assert with writes" in failed["faults[0]"]) == is_write
+    assert ("assert with writes" in failed["faults[0]"]) == (verb == "delete")
 
 
 def test_a_fault_among_the_actions_must_fire_too():
