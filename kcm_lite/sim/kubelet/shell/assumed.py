@@ -16,7 +16,7 @@ from itertools import groupby
 
 from kcm_lite.sim.input.durations import LONGEST_SPAN
 from kcm_lite.sim.kubelet.shell.commands import NotTrivial, Result, Shell, script_of
-from kcm_lite.sim.kubelet.shell.expansion import MAX_LENGTH, Variables
+from kcm_lite.sim.kubelet.shell.expansion import MAX_LENGTH, Variables, without_defaulted
 from kcm_lite.sim.kubelet.shell.script import parse
 from kcm_lite.sim.kubelet.shell.statements import statements_of
 
@@ -42,6 +42,7 @@ def assumed_result(argv: Sequence[str], variables: Variables, seconds: float) ->
     if len(text) > MAX_LENGTH or (script := _reduced(text)) is None:
         return None
     assignable = set(re.findall(r"(?<![\w${])\w+", text))  # as in "N=5" and "read N"
+    variables = without_defaulted(variables, text)
     constants = {name: value for name, value in variables.items() if name not in assignable}
     pending: list[list[int]] = [[]]
     failure = None

@@ -25,6 +25,7 @@ from kcm_lite.sim.kubelet.shell.expansion import (
     expand_word,
     expanded_length,
     may_abort,
+    without_defaulted,
 )
 from kcm_lite.sim.kubelet.shell.options import FLAGS, KNOWN, read_options
 from kcm_lite.sim.kubelet.shell.printing import only_prints
@@ -55,6 +56,8 @@ def interpret(
     if sum(map(len, argv)) + len(argv) > MAX_LENGTH:
         return None
     if found := script_of(argv, extended):
+        if variables and extended:
+            variables = without_defaulted(variables, found[0])
         known = None if variables is None else (*variables.items(), *_positional_parameters(argv))
         result = _run(*found, known, extended)
     else:

@@ -71,6 +71,11 @@ def variables_of(container: Container, job_index: str) -> Variables:
     return found
 
 
+def without_defaulted(variables: Variables, script: str) -> Variables:
+    """Leave out the empty variables, if the script can assign them with ``${NAME:=default}``."""
+    return {name: v for name, v in variables.items() if v or f"${{{name}:=" not in script}
+
+
 def may_abort(word: str, variables: dict[str, str], *, nounset: bool) -> bool:
     """Return whether ``${NAME:?}`` or ``set -u`` can end the shell when it expands a word.
 

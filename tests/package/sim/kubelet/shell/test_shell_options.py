@@ -36,6 +36,9 @@ PORTABLE = [
     "set -e; for i in 1; do set +e; done",
     "if true; then set -o errexit; fi",
     "false && set -o errexit",
+    'set -o errexit; : "${EMPTY:=a}"; [ -n "$EMPTY" ]',
+    'set -o errexit; : "${EMPTY:=$(echo a)}"; [ -n "$EMPTY" ]',
+    'set -o errexit; : "${EMPTY:-a}"; [ -n "$EMPTY" ]',
 ]
 BASH_ONLY = [
     "set -Eeuo pipefail",
