@@ -65,10 +65,11 @@ def why_never_starting(cluster: Engine, pod: Pod) -> str:
     """Describe a mistake in a pod's spec, even if the kubelet has not met it yet.
 
     A pod that waits for a node, a volume or a Secret has none, because those can still come.
+    Nor has one with a scheduling gate, whose owner can replace an image before it removes the gate.
     """
     kubelets, spec = cluster.kubelets, pod.spec
     state = kubelets.pods.get(pod.metadata.uid)
-    if state is None or state.deleting or pod.status.phase == "Succeeded":
+    if state is None or state.deleting or spec.scheduling_gates or pod.status.phase == "Succeeded":
         return ""
     if state.done and controller_of(pod) is not None:  # its owner can replace it
         return ""

@@ -390,6 +390,7 @@ PASSWORD = {"name": "PASSWORD", "valueFrom": {"secretKeyRef": {"name": "db", "ke
     ("manifests", "profile"),
     [
         (pod_with(schedulingGates=[{"name": "example.com/hold"}]), None),
+        (pod_with({"image": "PLACEHOLDER"}, schedulingGates=[{"name": "example.com/hold"}]), None),
         (pod_with(nodeSelector={"disk": "none"}), None),
         ([EMPTY_SECRET, pod_with({"env": [PASSWORD]})], None),
         (pod_with(initContainers=[SETUP | {"command": ["sleep", "infinity"]}]), None),
@@ -401,6 +402,15 @@ def test_a_pod_that_is_pending_on_purpose_converges(manifests, profile, caplog):
         assert_converges(cluster, within=60)
         assert cluster.object("pod/p").status.phase == "Pending"
     assert "to be strict" in caplog.text
+
+
+def test_a_placeholder_image_fails_once_its_scheduling_gate_is_removed():
+    gated = pod_with({"image": "PLACEHOLDER"}, schedulingGates=[{"name": "example.com/hold"}])
+    with new_cluster(gated) as cluster:
+        assert_converges(cluster, within=60)
+        cluster.apply(pod_with({"image": "PLACEHOLDER"}))
+        with pytest.raises(AssertionError, match="Pod/p can never start: InvalidImageName"):
+            assert_converges(cluster, within=60)
 
 
 def test_version_1_starts_a_pod_with_an_invalid_image():
