@@ -51,7 +51,7 @@ def _cause(cluster: Engine, pod: Pod, warning: Event | None) -> str:
         return scheduled.message.partition(f" {NO_CLAIMS}")[0].removesuffix(f" {NO_STATE}")
     if any(waiting_reason(status) not in STARTING_REASONS for status in statuses_of(pod)):
         return container_problem(pod)
-    for status in pod.status.init_container_statuses:
+    for status in reversed(pod.status.init_container_statuses):  # earlier ones are sidecars
         if status.state.running and not status.ready:
             return f"init container {status.name} was still running"
     if warning and warning.reason != "FailedScheduling":  # which binding the pod has resolved

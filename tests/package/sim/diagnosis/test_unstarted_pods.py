@@ -14,6 +14,12 @@ SECRET = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "db"}}
 PASSWORD = {"name": "PASSWORD", "valueFrom": {"secretKeyRef": {"name": "db", "key": "password"}}}
 VOLUME = {"name": "db", "secret": {"secretName": "db", "items": [{"key": "ca", "path": "ca"}]}}
 SLOW = {"name": "setup", "image": "app:1", "command": ["sleep", "600"]}
+UNREADY_SIDECAR = {
+    "name": "proxy",
+    "image": "app:1",
+    "restartPolicy": "Always",
+    "readinessProbe": {"exec": {"command": ["false"]}},
+}
 NODE = {"allocatable": {"cpu": "4"}}
 
 
@@ -38,6 +44,7 @@ CAUSES = {
     'the scheduler "other"': limited(schedulerName="other"),
     "node gone no longer exists": limited(nodeName="gone"),
     "init container setup was still running": limited(initContainers=[SLOW]),
+    "started: init container setup": limited(initContainers=[UNREADY_SIDECAR, SLOW]),
     "had not finished": limited(hook("sleep", "600")),
     "runs a command that always fails": limited(hook("false"), restartPolicy="OnFailure"),
     "pods never started: InvalidImageName": limited({"image": "App:"}, activeDeadlineSeconds=5),
