@@ -111,7 +111,11 @@ class FieldManager:
         except ConversionError:  # as upstream, the write succeeds, and nobody owns anything
             entries = ()
         else:
-            entries = entries_of(self._with_unwritable(owners, previous), entries, self.now)
+            owners, who = self._with_unwritable(owners, previous), self.manager
+            # Only the status is compared, because admission can still undo any other change.
+            same_status = json_equal(value_at(before, "status"), value_at(after, "status"))
+            is_idle = same_status and owners.get(who) == previous.get(who)
+            entries = entries_of(owners, entries, None if is_idle else who, self.now)
         return replace(new, metadata=replace(new.metadata, managed_fields=entries))
 
     def apply(self, live: Object | None) -> Object:
@@ -136,7 +140,7 @@ class FieldManager:
         new = decode(merged, request.type, keep=keep)
         owners = self._with_unwritable(owners, _as_one_applier(previous, self.manager))
         if owners != owners_of(entries):
-            entries = entries_of(owners, entries, self.now)
+            entries = entries_of(owners, entries, self.manager, self.now)
         name = new.metadata.name or request.name
         return replace(new, metadata=replace(new.metadata, name=name, managed_fields=entries))
 
@@ -270,7 +274,7 @@ def record_scaling(request: Request, old: Object, new: Object, now: datetime) ->
     for other, count in counts.items():
         paths = owners.get(other, frozenset())
         owners[other] = paths | count if holders.get(other) else paths - count
-    entries = entries_of(owners, entries, writer.now)
+    entries = entries_of(owners, entries, None if after == before else who, writer.now)
     return replace(new, metadata=replace(new.metadata, managed_fields=entries))
 
 
@@ -606,9 +610,11 @@ def owners_of(entries: Iterable[JSON]) -> Owners:
     return out
 
 
-def entries_of(owners: Owners, before: Iterable[JSON], now: str) -> tuple[JSON, ...]:
-    """Build ``metadata.managedFields``. Unchanged entries keep their timestamps."""
-    previous = {tuple(owners_of([entry]).items()): entry.get("time", now) for entry in before}
+def entries_of(
+    owners: Owners, before: Iterable[JSON], writer: Manager | None, now: str
+) -> tuple[JSON, ...]:
+    """Build ``metadata.managedFields``. Only new entries and the writer's get the time ``now``."""
+    times = {who: entry.get("time", now) for entry in before for who in owners_of([entry])}
     out = []
     for manager, paths in owners.items():
         if paths:
@@ -616,7 +622,7 @@ def entries_of(owners: Owners, before: Iterable[JSON], now: str) -> tuple[JSON, 
                 "manager": manager.name,
                 "operation": manager.operation,
                 "apiVersion": manager.api_version,
-                "time": previous.get(((manager, paths),), now),
+                "time": now if manager == writer else times.get(manager, now),
                 "fieldsType": "FieldsV1",
                 "fieldsV1": to_fields(paths),
             }

@@ -202,3 +202,25 @@ def test_applied_addresses_of_managed_endpoints_are_checked(api, namespace):
     body["subsets"] = [{"addresses": [{"ip": "x"}]}]
     headers = APPLY | {"User-Agent": "endpoint-controller"}
     assert api.request("PATCH", f"{path}?fieldManager=a", body, headers).status == 422
+
+
+def test_an_entrys_time_is_that_of_its_own_managers_last_change(api, namespace):
+    past = "2020-01-01T00:00:00Z"
+    path = api.create(deployment(), namespace)
+
+    def write_status(manager, **status):
+        url = f"{path}/status?fieldManager={manager}"
+        return api.request("PATCH", url, {"status": status}, MERGE).json()["metadata"]
+
+    def recent(metadata):
+        return {entry["manager"] for entry in metadata["managedFields"] if entry["time"] != past}
+
+    entries = write_status("first", replicas=2, updatedReplicas=1)["managedFields"]
+    backdated = [entry | {"time": past} for entry in entries]
+    # A real server ignores a write that changes only the times.
+    metadata = {"managedFields": backdated, "labels": {"new": "label"}}
+    api.request("PATCH", f"{path}?fieldManager=labeler", {"metadata": metadata}, MERGE)
+
+    assert "first" not in recent(write_status("first", updatedReplicas=1))
+    assert recent(write_status("second", replicas=3)) & {"first", "second"} == {"second"}
+    assert "first" in recent(write_status("first", updatedReplicas=2))
