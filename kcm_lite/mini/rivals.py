@@ -16,8 +16,8 @@ from .options import Config
 
 Run = Callable[[Connection, Config], Coroutine[None, None, None]]
 
-GUARDED = ("replicaset", "deployment", "job")
-RIVALS = {"kube-controller-manager", "k3s", *(f"{name}-controller" for name in GUARDED)}
+CHILDREN = {"replicaset": "Pod", "deployment": "ReplicaSet", "job": "Pod"}
+RIVALS = {"kube-controller-manager", "k3s", *(f"{key}-controller" for key in CHILDREN)}
 RIVAL_MESSAGE = """Stopping, because %s also writes the status of %s %s.
 Put %s at the front of that manager's
 --controllers, and keep its entries (or * if it has none).
@@ -43,17 +43,17 @@ def rivals_in(old: Object | None, new: Object) -> set[str]:
 
 async def run_until_rival(run: Run, connection: Connection, config: Config) -> None:
     """Run the manager, and return early if a rival writes a status that is ours."""
-    names = [name for name in GUARDED if name in config.names]
+    children = {name: kind for name, kind in CHILDREN.items() if name in config.names}
 
     def check(old: Object | None, new: Object | None) -> None:
         if new and not manager.cancelling() and (rivals := rivals_in(old, new)):
-            entries = ",".join(f"-{name}" for name in names)
+            entries = ",".join(f"-{name}" for name in children)
             log.error(RIVAL_MESSAGE, min(rivals), new["kind"], key_of(new), entries)
             manager.cancel()
 
     def guarded(build: Builder, client: Client, informers: Informers) -> Controller:
         controller = build(client, informers)
-        if controller.kind.lower() in names:
+        if children.get(controller.kind.lower()) in informers:  # else it only observes
             informers[controller.kind].handlers.append(check)
         return controller
 

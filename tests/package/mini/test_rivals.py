@@ -86,6 +86,12 @@ def test_it_continues_after(stops, case):
 
 @pytest.mark.parametrize("name", ["ttl", "job"])
 def test_only_an_enabled_controller_with_one_of_the_three_names_has_rivals(stops, name):
-    known = CONTROLLERS | {name: lambda *parts: Controller(*parts, "Job", None)}
+    known = CONTROLLERS | {name: lambda *parts: CONTROLLERS["job"](*parts)}
     config = new_config(f"--controllers=deployment,{name}", known=known)
     assert stops(version(1, 1), version(2, 2, entry(1)), config=config) == (name == "job")
+
+
+@pytest.mark.parametrize("kind", ["ReplicaSet", "Job", "Deployment"])
+def test_a_controller_that_only_observes_its_kind_has_no_rivals(stops, kind):
+    config = new_config(known={kind.lower(): lambda *parts: Controller(*parts, kind, None)})
+    assert not stops(*(version(n, n, entry(n), kind=kind) for n in (1, 2)), config=config)
