@@ -5,6 +5,8 @@ import subprocess
 import sys
 
 COMMAND = [sys.executable, "-m", "kcm_lite"]
+# Root gives up its capabilities instead of its user ID, because Python may be in root's home.
+UNPRIVILEGED = ["setpriv", "--inh-caps=-all", "--bounding-set=-all"] if os.geteuid() == 0 else []
 
 
 def run_command(*words, prefix=(), **options):
@@ -13,9 +15,5 @@ def run_command(*words, prefix=(), **options):
 
 
 def run_unprivileged(*words, **options):
-    """Run a command to which file permissions apply, even if the tests run as root.
-
-    Root gives up its capabilities instead of its user ID, because Python may be in root's home.
-    """
-    without_capabilities = ["setpriv", "--inh-caps=-all", "--bounding-set=-all"]
-    return run_command(*words, prefix=without_capabilities if os.geteuid() == 0 else (), **options)
+    """Run a command to which file permissions apply, even if the tests run as root."""
+    return run_command(*words, prefix=UNPRIVILEGED, **options)

@@ -75,9 +75,11 @@ class Kernel:
 
 
 @contextmanager
-def started_kernel():
+def started_kernel(prefix=()):
     with tempfile.TemporaryDirectory() as sockets:
         manager = KernelManager()
+        if prefix:
+            manager.kernel_spec.argv[:1] = [*prefix, sys.executable]
         if sys.platform != "win32":
             manager.transport, manager.ip = "ipc", str(Path(sockets, "kernel"))
         manager.start_kernel(env={k: v for k, v in os.environ.items() if k != "JPY_SESSION_NAME"})

@@ -186,7 +186,7 @@ def _write(path: Path, content: bytes, notebook: Path) -> None:
     try:
         if not path.exists() or path.read_bytes() != content:
             write_file(path.with_name(".gitignore"), "*\n")
-            write_file(path, content, mode)
+            write_file(path, content, mode | stat.S_IWUSR)  # the notebook can be read-only
     except OSError:
         # A full disk has room for an empty file, which stops the runs that would lack the edit.
         path.write_bytes(b"")

@@ -20,6 +20,7 @@ from kcm_lite.notebook.downloads import library
 from kcm_lite.notebook.grading.work import StudentFolder
 from kcm_lite.workbook import transfer
 from kcm_lite.workbook.cells import code_of, read_cells
+from tests.support.commands import UNPRIVILEGED
 from tests.support.front_end import KINDS, Editor, started_kernel
 from tests.support.small_chapters import BOOK
 
@@ -151,6 +152,15 @@ def test_a_record_has_the_permissions_of_its_notebook(tabs, mode):
     tabs.first.run(tabs.first.add("token = 'secret'"))
     records = list(tabs.folder.glob(".unsaved-edits/*1.*.*"))
     assert [path.stat().st_mode & 0o777 for path in records] == [mode, mode]
+
+
+def test_an_edit_to_a_read_only_notebook_reaches_the_other_chapters(kernels, tmp_path):
+    with started_kernel(prefix=UNPRIVILEGED) as unprivileged:
+        tabs = Tabs((unprivileged, *kernels[1:]), tmp_path)
+        tabs.first.path.chmod(0o444)
+        for value in 5, 7:
+            assert "cannot be written" not in tabs.change(value)
+            assert tabs.second.run("sum") == f"{value}0\n"
 
 
 def test_the_first_cell_names_only_the_unsaved_edits_that_its_chapter_uses(tabs):
