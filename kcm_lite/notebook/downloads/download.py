@@ -67,7 +67,7 @@ def download_work(directory: str | os.PathLike[str] = "dist") -> Path:
         directory: Where to write the file.
 
     Returns:
-        The path of the file.
+        The path of the file. If there is no notebook and no edit to save, nothing is written.
 
     Raises:
         FileNotFoundError: No chapter is open, and the working directory has none.
@@ -78,7 +78,7 @@ def download_work(directory: str | os.PathLike[str] = "dist") -> Path:
     else:
         path.parent.mkdir(parents=True, exist_ok=True)
         write_file(path, work_file.zipped(reader_notebooks()))
-    offer(path)
+        offer(path)
     return path
 
 
@@ -325,12 +325,19 @@ def _save_work_in_jupyter(path: Path) -> None:
     files = saving.notebook_files(folder, _open_page(), warn, with_plain=True)
     room = transfer.MAX_BYTES - sum(map(len, files.values()))
     files |= work_file.replaced_notebooks(folder.path, room, warn)
+    if not files:  # an error would stop Run All, although the reader may have nothing to save
+        warn(
+            f"nothing was saved, because {folder.path} has none of your notebooks, and no edit has "
+            "run. Use %cd to go to their folder, and run the first cell and this one again."
+        )
+        return
     path.parent.mkdir(parents=True, exist_ok=True)
     if earlier := work_file.write(path, work_file.zipped(files)):
         print(f"The earlier {path.name} may have work that this one lacks, so it is now {earlier}.")
     if cells := folder.unsaved_cells(_open_page(), CHAPTERS, with_plain=True):
         _print_unsaved_cells(folder, cells)
     print("Any other change is missing unless you chose File > Save All before you ran this cell.")
+    offer(path)
 
 
 def _print_unsaved_cells(folder: Folder, cells: Sequence[Cell]) -> None:

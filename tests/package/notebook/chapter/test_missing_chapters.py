@@ -92,6 +92,22 @@ def test_a_kernel_without_its_file_keeps_examples_in_place_and_saves_its_edits(t
     assert "BACKOFF_BASE = 71" in path.read_text()
 
 
+def test_a_kernel_with_nothing_to_save_offers_no_file_and_keeps_the_earlier_one(tmp_path):
+    save = "from kcm_lite.notebook import *\ndownload_work()"
+    with started_kernel() as started:
+        job = Editor(started, "JupyterLab", tmp_path, read_cells(), 4)
+        job.run(job.cells[0].id)
+        assert "Download my-work.zip" in job.evaluate(save)
+        earlier = (tmp_path / "dist/my-work.zip").read_bytes()
+        for path in tmp_path.glob("*.ipynb"):
+            path.unlink()
+        job.connect(tmp_path)
+        job.run(job.cells[0].id)
+        output = " ".join(job.evaluate(save).split())
+    assert "nothing was saved" in output and "Download my-work.zip" not in output
+    assert [path.read_bytes() for path in (tmp_path / "dist").iterdir()] == [earlier]
+
+
 @pytest.mark.parametrize("command", COMMANDS)
 @pytest.mark.parametrize("target", ["gone.ipynb", "4_job.ipynb"])
 def test_a_broken_link_is_named(work, capsys, command, target):
