@@ -62,7 +62,7 @@ def source(modules: dict[str, Module]) -> str:
             homes.append(f"        {home!r}: {offered},".replace("'", '"'))
     if not homes or "__getattr__" in taken:
         return ""
-    public = "" if _imports_everything(modules) else '    __all__ = ["log", *_HOME]\n'
+    public = '    __all__ = ["log", *_HOME]\n' if _can_list_names(modules) else ""
     return TEMPLATE.format(imports="\n".join(imports), homes="\n".join(homes), all=public)
 
 
@@ -76,7 +76,9 @@ def _names_in(module: Module) -> set[str]:
     return set[str]().union(*(defined_names(statement.node) for statement in module.statements))
 
 
-def _imports_everything(modules: dict[str, Module]) -> bool:
-    """With ``__all__``, such an import would load every module, and so become circular."""
+def _can_list_names(modules: dict[str, Module]) -> bool:
+    """``__all__`` would hide a reader's own names, and make their star import circular."""
+    if _names_in(modules.get("__init__", Module())) != {"logging", "log"}:
+        return False
     imports = (ast.unparse(s.node) for module in modules.values() for s in module.all_imports)
-    return not {"from . import *", "from my_manager import *"}.isdisjoint(imports)
+    return {"from . import *", "from my_manager import *"}.isdisjoint(imports)

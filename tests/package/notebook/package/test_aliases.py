@@ -90,6 +90,12 @@ def test_a_readers_code_can_use_or_take_a_name(evaluate, module, code, expressio
     assert evaluate(with_cell(module, code), expression) == "True"
 
 
+def test_a_star_import_gets_the_names_that_a_reader_has_added_at_the_top(evaluate):
+    cells = with_cell("__init__", "TEAM = 'shop'")
+    star = "exec(f'from {package.__name__} import *', found := {})"
+    assert evaluate(cells, f"{star} or (found['TEAM'], 'log' in found)") == "('shop', True)"
+
+
 def test_an_early_chapter_offers_what_it_has_and_its_notebook_gets_no_new_variable():
     with loading.loaded(cell for cell in MANAGER if cell.chapter == 1):
         package = sys.modules[loading.NAME]
