@@ -16,7 +16,7 @@ from kcm_lite.notebook.plotmarks import ROW, Marks, annotate, label_spans
 from kcm_lite.util.values import plain, plain_arguments
 from kcm_lite.viz.figures import COLOURS, SETS, Figure
 from kcm_lite.viz.jupyter import HEIGHT, current_shell
-from kcm_lite.viz.parts import Json, annotation, bars
+from kcm_lite.viz.parts import Json, bars
 from kcm_lite.viz.show import WIDTH, captioned
 from kcm_lite.viz.workloads.output import require
 
@@ -186,9 +186,11 @@ class Plot:
         import plotly.graph_objects as go
 
         lines = [_text(line) for line in textwrap.wrap(self.caption, WIDTH)]
-        place = {"xref": "paper", "x": 0.5, "yref": "paper", "y": 0, "yanchor": "top"}
+        caption = f'<span style="font-size: 12px">{"<br>".join(lines)}</span>'
         figure = go.Figure(self.figure)
-        figure.add_annotation(annotation("<br>".join(lines), yshift=-60, **place))
+        # Unlike an annotation, the title of an axis stays clear of long tick labels.
+        title = figure.layout.xaxis.title
+        title.text = f"{title.text or ''}<br> <br>{caption}"
         extra = ROW * (len(lines) + 1)
         height = (figure.layout.height or HEIGHT) + extra
         margin = {"t": 50, "r": 24, "b": 60 + extra}

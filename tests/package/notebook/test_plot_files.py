@@ -1,6 +1,7 @@
 """A `Plot` in a plain script, which saves it or opens it in a browser."""
 
 import copy
+import re
 import sys
 
 import plotly.io as pio
@@ -27,8 +28,9 @@ def opened(monkeypatch):
     return figures
 
 
-def labels(figure):
-    return [label["text"] for label in figure["layout"]["annotations"]]
+def axis_title(figure):
+    """Return the lines of the title, which Plotly keeps clear of long tick labels."""
+    return re.sub("</?span.*?>", "", figure["layout"]["xaxis"]["title"]["text"]).split("<br>")
 
 
 def test_a_page_has_the_caption_and_leaves_the_plot_unchanged(plot, tmp_path):
@@ -44,8 +46,8 @@ def test_an_image_has_the_caption_as_wrapped_text(plot, monkeypatch):
     Plot(plot.figure, "<b> " + "word " * 20).write_image("plot.png", scale=2)
     ((figure, file, options),) = calls
     assert (file, options) == ("plot.png", {"scale": 2})
-    mark, caption = labels(figure)
-    assert "ready" in mark and caption.startswith("&lt;b&gt; word") and caption.count("<br>") == 1
+    title, _, first, second = axis_title(figure)
+    assert title == "seconds" and first.startswith("&lt;b&gt; word") and second.endswith("word")
 
 
 def test_a_missing_library_is_named_with_its_remedy(plot, tmp_path, monkeypatch):
@@ -59,7 +61,7 @@ def test_a_missing_library_is_named_with_its_remedy(plot, tmp_path, monkeypatch)
 
 def test_show_opens_a_browser(plot, opened):
     plot.show()
-    assert [labels(figure)[-1] for figure in opened] == [CAPTION]
+    assert [axis_title(figure)[-1] for figure in opened] == [CAPTION]
 
 
 @pytest.mark.parametrize("missing", ["browser", "plotly"])
