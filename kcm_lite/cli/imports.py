@@ -12,6 +12,7 @@ from importlib import import_module
 from kcm_lite.notebook.grading import magics
 from kcm_lite.workbook.directives import EXPORT_HEADER
 
+_NEVER_RUNS = re.compile(r"\s*%%(markdown|html|latex|script +(false|true|echo))\b")
 _IMPORT_ERROR = re.compile(r"\b(ImportError|ModuleNotFoundError|Exception|BaseException)\b")
 _AVAILABILITY_TEST = re.compile(r"TYPE_CHECKING|version|find_spec|hasattr", re.IGNORECASE)
 
@@ -24,6 +25,8 @@ def exported_modules(sources: Iterable[str]) -> set[str]:
 
 def missing_imports(source: str, exported: Collection[str]) -> list[str]:
     """Return the dotted paths that a cell imports without a guard, and that do not exist."""
+    if _NEVER_RUNS.match(source):
+        return []
     missing = []
     for module, name in _imports(_parse(source)):
         path = f"{module}.{name}" if name else module
@@ -39,11 +42,11 @@ def missing_imports(source: str, exported: Collection[str]) -> list[str]:
 def _parse(source: str) -> ast.Module:
     """Parse a cell. Of a draft that is not valid Python, keep the lines that are."""
     with warnings.catch_warnings(action="ignore"):  # such as for an invalid escape sequence
-        with suppress(SyntaxError, ValueError, magics.Skipped):
+        with suppress(SyntaxError, ValueError, RecursionError, magics.Skipped):
             return magics.parse(source, "cell")
         body = []
         for line in source.splitlines():
-            with suppress(SyntaxError, ValueError):
+            with suppress(SyntaxError, ValueError, RecursionError):
                 body += ast.parse(re.sub(r"import \(.*", "import *", line.strip())).body
     return ast.Module(body, [])
 
