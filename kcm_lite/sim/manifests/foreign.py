@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -29,9 +30,10 @@ CONFIGURES = {
 
 def folder_to_render(folder: Path) -> str:
     """Return rendering instructions for a Helm chart or kustomization, or an empty string."""
-    if any((folder / name).is_file() for name in KUSTOMIZATIONS):
+    # In an unreadable folder, Path.is_file raises an error that names a file which may not exist.
+    if any(os.path.isfile(folder / name) for name in KUSTOMIZATIONS):
         return f"a kustomization; render it: kubectl kustomize {folder} | {SIMULATE}"
-    if (folder / CHART).is_file():
+    if os.path.isfile(folder / CHART):
         return f"a Helm chart; render it: helm template {folder} | {SIMULATE}"
     return ""
 

@@ -67,6 +67,7 @@ def test_an_unreadable_folder_is_named(command):
     (line,) = done.stderr.splitlines()
     assert done.returncode == 2
     assert "locked" in line and "permission denied" in line.lower()
+    assert "kustomization" not in line  # the folder has no such file
 
 
 @pytest.mark.slow
