@@ -182,6 +182,11 @@ def test_an_unknown_word_has_no_results(watched):
     assert search(watched, "quuxfrobnicate") == []
 
 
+def test_a_name_that_javascript_objects_inherit_is_an_ordinary_word(watched, places):
+    assert search(watched, "constructor")
+    assert places("__proto__") == []
+
+
 def test_a_snippet_has_no_values_of_controls(watched):
     search(watched, "what the two limits cost")
     snippet = watched.page.locator("li:has(> a[href*='5_deployment']) .context").first.inner_text()

@@ -35,9 +35,13 @@ if (typeof Search !== "undefined") {
     return parsed;
   };
 
+  // Sphinx looks a word up in plain objects, where it would find the inherited "constructor".
+  const BARE = { __proto__: null, hasOwnProperty: Object.prototype.hasOwnProperty };
+
   // A page gains for each word of the query in its title, and in a glossary term that it explains.
   Search.performTermsSearch = (terms, excluded) => {
     const { docnames, titles, filenames, indexentries } = Search._index;
+    for (const table of [Search._index.terms, Search._index.titleterms]) Object.setPrototypeOf(table, BARE);
     const results = new Map(performTermsSearch(terms, excluded).map((result) => [result[0], result]));
     const explains = new Map();
     const anchors = new Map();
