@@ -51,6 +51,7 @@ def test_a_before_and_an_after_are_an_upgrade():
             "container istio-proxy, image envoy:1 → e:2",
         ),
         ({"scale": "3"}, "replicas 2 → 3"),
+        ({"more": "--do 'restart, kind: Deployment, name: api'"}, "new pod template"),
         ({"image": "app:2", "scale": "0"}, "container app, image app:1 → app:2; replicas 2 → 0"),
     ],
 )

@@ -1,4 +1,4 @@
-"""Say which images and replica counts a run of "Paste your Deployment" has changed.
+"""Say which pod templates and replica counts a run of "Paste your Deployment" has changed.
 
 The lines come from the trace, and not from the form. So they also cover a new version and the
 actions under *More options*, and omit a change that the API server has rejected.
@@ -35,6 +35,8 @@ def _differences(old: Object, new: Object) -> Iterator[str]:
             yield f"new container {name}, image {image}"
         elif image != before[name]:
             yield f"container {name}, image {before[name]} → {image}"
+    if _images(new).items() <= before.items() and pod_template(old) != pod_template(new):
+        yield "new pod template"
     if _replicas(old) != _replicas(new):
         yield f"replicas {_replicas(old)} → {_replicas(new)}"
 
