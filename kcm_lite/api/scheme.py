@@ -240,14 +240,12 @@ def define(
     has_status: bool = False,
     short_names: Iterable[str] = (),
     fields: Iterable[str] = (),
-    scale: Scaling | None = None,
     rules: Rules[Any] | str | None = None,
-    schema: Mapping[str, Any] | None = None,
 ) -> Resource:
     """Define a kind without registering it globally.
 
     Each call creates a new `OpenObject` subclass, so every cluster can have its own definitions.
-    The arguments match those of `register`, plus a `Scaling` and an OpenAPI schema.
+    The arguments match those of `register`.
     """
     body = {"__module__": __name__, "API_VERSION": api_version}
     metaclass: Any = type(Object)
@@ -258,14 +256,10 @@ def define(
         plural,
         namespaced,
         has_status,
-        scale is not None,
-        tuple(fields),
-        tuple(short_names),
-        (),
-        Rules() if rules is None else rules,
-        plural if plural not in BY_NAME else f"{plural}.{group}",
-        scale,
-        schema or {},
+        fields=tuple(fields),
+        short_names=tuple(short_names),
+        rules=Rules() if rules is None else rules,
+        name=plural if plural not in BY_NAME else f"{plural}.{group}",
     )
     return resource
 

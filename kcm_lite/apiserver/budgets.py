@@ -19,7 +19,6 @@ from kcm_lite.api.policy import (
     disruption_condition,
     with_condition,
 )
-from kcm_lite.api.request import Request
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
 from kcm_lite.apiserver.plugins.chain import write_status
 from kcm_lite.apiserver.registry import Registry
@@ -47,7 +46,7 @@ def budgets_of(reg: Registry, pod: Pod) -> list[PodDisruptionBudget]:
     return out
 
 
-def charge_budget(reg: Registry, request: Request, pod: Pod) -> None:
+def charge_budget(reg: Registry, pod: Pod) -> None:
     """Charge an eviction to the pod's PDB, if it has one.
 
     Pending, finished and terminating pods skip this check.
@@ -66,7 +65,7 @@ def charge_budget(reg: Registry, request: Request, pod: Pod) -> None:
         )
     for pdb in budgets:
         if not can_ignore_budget(pod, pdb):
-            check_and_decrement(reg, request, pod.metadata.name, pdb)
+            check_and_decrement(reg, pod.metadata.name, pdb)
 
 
 def can_ignore_budget(pod: Pod, pdb: PodDisruptionBudget) -> bool:
@@ -79,9 +78,7 @@ def can_ignore_budget(pod: Pod, pdb: PodDisruptionBudget) -> bool:
     )
 
 
-def check_and_decrement(
-    reg: Registry, request: Request, name: str, pdb: PodDisruptionBudget
-) -> None:
+def check_and_decrement(reg: Registry, name: str, pdb: PodDisruptionBudget) -> None:
     """Check that the PDB allows an eviction, and record the eviction in its status."""
     meta, status = pdb.metadata, pdb.status
     if status.observed_generation < meta.generation:

@@ -218,7 +218,7 @@ def evict(reg: Registry, table: Table, request: Request) -> Object:
     admitted(reg, request, pod)
     options = request.options or DeleteOptions()
     check_preconditions(pod, options.preconditions)
-    charge_budget(reg, request, pod)
+    charge_budget(reg, pod)
     condition = Condition(
         type="DisruptionTarget",
         status="True",

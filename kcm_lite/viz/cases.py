@@ -24,13 +24,11 @@ STATES = {
     "unscheduled": ("not ready", COLOURS["pending"]),
     "pending": ("not ready", COLOURS["pending"]),
     "running": ("not ready", COLOURS["pending"]),
-    "terminating": ("on their way out", COLOURS["terminating"]),
-    "succeeded": ("ended", COLOURS["succeeded"]),
-    "failed": ("ended", COLOURS["succeeded"]),
+    "terminating": ("terminating", COLOURS["terminating"]),
+    "succeeded": ("finished", COLOURS["succeeded"]),
+    "failed": ("finished", COLOURS["succeeded"]),
 }
-ANSWERS = {True: ("accepted", "#2a78b5"), False: ("refused", COLOURS["failed"])}
-# Public functions return the names above as keys, so only the legend can change.
-_LEGEND = {"on their way out": "terminating", "ended": "finished", "refused": "rejected"}
+ANSWERS = {True: ("accepted", "#2a78b5"), False: ("rejected", COLOURS["failed"])}
 STEPS = 240
 """The maximum number of steps in a curve. Changes within one step are merged."""
 LINES = 12
@@ -85,7 +83,7 @@ def case_figure(run: Run) -> go.Figure:
     """Plot a run's pod counts and controller writes over time."""
     rows = [(pods_over_time(run), STATES.values()), (writes_over_time(run), ANSWERS.values())]
     lines = [
-        step_line(curves.get(name, []), _LEGEND.get(name, name), {"color": c, "width": 2}, yaxis=y)
+        step_line(curves.get(name, []), name, {"color": c, "width": 2}, yaxis=y)
         for y, (curves, colors) in zip(("y", "y2"), rows, strict=True)
         for name, c in dict(colors).items()
     ]

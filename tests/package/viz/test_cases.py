@@ -41,16 +41,16 @@ RUN = run(
 
 def test_pods_over_time() -> None:
     curves = pods_over_time(RUN)
-    assert set(curves) == {"ready", "not ready", "on their way out", "ended"}  # and then gone
+    assert set(curves) == {"ready", "not ready", "terminating", "finished"}  # and then gone
     assert curves["ready"][0] == (0.0, 0) and curves["ready"][-1] == (20.0, 2)
     assert max(count for _, count in curves["ready"]) == 2
-    assert [count for _, count in curves["on their way out"]] == [0, 1, 0, 0]
-    assert [round(t) for t, _ in curves["on their way out"]] == [0, 10, 14, 20]
+    assert [count for _, count in curves["terminating"]] == [0, 1, 0, 0]
+    assert [round(t) for t, _ in curves["terminating"]] == [0, 10, 14, 20]
 
 
 def test_writes_over_time_are_those_of_controllers() -> None:
     curves = writes_over_time(RUN)
-    assert curves["refused"][-1][1] >= 3 and curves["accepted"][-1][1] >= 4
+    assert curves["rejected"][-1][1] >= 3 and curves["accepted"][-1][1] >= 4
     for steps in curves.values():
         assert [count for _, count in steps] == sorted(count for _, count in steps)
 
