@@ -13,8 +13,6 @@ an idle machine.
 ``real`` is the recorded time of a v1.36.2 control plane with fake kubelets for the same task.
 SimPy's event rate is measured as a baseline. A write costs more than a SimPy event, because it also
 involves validation, storage, watch delivery, a cache update and a response.
-
-See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

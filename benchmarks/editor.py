@@ -7,7 +7,7 @@ exercise. The exit status is 1 if it costs over 1.5 times as much on the longest
 
 A completion lasts from the key press until its list is in the page. Python has loaded, and each
 completion has a new text. The exit status is also 1 if one takes more than a tenth of its chapter's
-rules. Requires the built book and Chromium. See book/reference/performance.md for results.
+rules. Requires the built book and Chromium.
 """
 
 from __future__ import annotations

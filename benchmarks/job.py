@@ -8,8 +8,6 @@ until it is Complete. Client rate limiting is disabled, and only writes are trac
 Each run uses a new process, so that its peak memory is measured separately. The run with the lowest
 CPU time is reported. The simulation uses one thread, so CPU time approximates the elapsed time on
 an idle machine.
-
-See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

@@ -13,8 +13,6 @@ an idle machine.
 To compare the time per pod in a large cluster with that in a cluster one tenth the size, run:
 
     python benchmarks/replicaset.py --sizes 15000 150000 --pods-per-node 30 --repeat 1
-
-See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

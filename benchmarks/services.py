@@ -5,8 +5,6 @@
 Each run reads the manifests, simulates them and prints the report. All objects share one namespace
 and one of their two labels, as in a Helm release. Each row compares a size with the first one. The
 exit status is 1 if the CPU time per Deployment grows by more than a fifth.
-
-See book/reference/performance.md for results.
 """
 
 from __future__ import annotations

@@ -5,13 +5,7 @@ import json
 import pytest
 
 from kcm_lite import __version__
-from tools.e2e_report import RESULTS, TESTS_OF, THREE_CONTROLLERS, update, update_manager
-
-
-def test_every_failure_has_a_reason_and_every_reason_is_used():
-    results = json.loads(RESULTS.read_bytes())
-    found = {result for tests in results["groups"].values() for result in tests.values()}
-    assert found == {"passed", *results["reasons"]}
+from tools.e2e_report import RESULTS, TESTS_OF, update
 
 
 def test_a_failure_keeps_its_reason_and_a_new_one_is_reported():
@@ -21,14 +15,14 @@ def test_a_failure_keeps_its_reason_and_a_new_one_is_reported():
     states = {"fixed": "passed", "known": "timedout", "new": "failed", "unselected": "skipped"}
     specs = [spec(f"{name} [Conformance]", state) for name, state in states.items()]
     specs += [spec("other", "failed"), spec("", "passed") | {"ContainerHierarchyTexts": None}]
-    tests = {"Pods fixed": "x", "Pods known": "x", "Pods new": "passed", "Pods unselected": "x"}
-    results = {"reasons": {"x": "A reason."}, "groups": {"sig-a": tests}}
-    assert update(results, [[{"SpecReports": specs}]]) == ["[sig-a] Pods new"]
-    assert list(tests.values()) == ["passed", "x", "failed", "x"]
+    tests = {"Pods fixed": "x", "Pods known": "x", "Pods new": "passed"}
+    results = {"reasons": {"x": "A reason."}, "kcm_lite": {}, TESTS_OF["small"]: tests}
+    assert update(results, "small", [[{"SpecReports": specs}]]) == ["Pods new"]
+    assert list(tests.values()) == ["passed", "x", "failed"]
 
 
 def test_both_managers_have_the_same_tests_and_a_reason_for_each_failure():
-    results = json.loads(THREE_CONTROLLERS.read_bytes())
+    results = json.loads(RESULTS.read_bytes())
     small, full = (results[key] for key in TESTS_OF.values())
     assert list(small) == list(full)
     assert {*small.values(), *full.values()} == {"passed", *results["reasons"]}
@@ -42,8 +36,8 @@ def test_only_a_complete_run_gives_a_manager_the_current_version():
     results = {key: {"first": "passed", "second": "x"} for key in TESTS_OF.values()}
     results |= {"reasons": {"x": "A reason."}, "kcm_lite": {"small": "0.1.0", "full": "0.1.0"}}
     with pytest.raises(SystemExit, match="differ:\nsecond"):
-        update_manager(results, "small", [report("first")])
+        update(results, "small", [report("first")])
     reports = [report("first"), report("second")]
-    assert update_manager(results, "full", reports) == ["[sig-apps] first"]
+    assert update(results, "full", reports) == ["first"]
     assert results["kcm_lite"] == {"small": "0.1.0", "full": __version__}
     assert [results[key]["first"] for key in TESTS_OF.values()] == ["passed", "failed"]
