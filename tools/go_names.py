@@ -8,6 +8,7 @@ must reach the function. The last check reads names, not types, so the recording
 
 The functions are extracted by the JavaScript of "Show the Go", so the first check also tests that.
 If the table agrees, their line numbers are written to ``go_lines.json``, for the book's links.
+The stored ones are from OpenShift's copy, without the lines that it adds to the startup code.
 """
 
 from __future__ import annotations

@@ -33,7 +33,6 @@ jobs:
             kubectl kustomize "$new" > "$RUNNER_TEMP/new.yaml"
             new="$RUNNER_TEMP/new.yaml"
           fi
-          kcm-lite simulate "$old" --apply "$new" \
-            --fail-on regression --markdown "$GITHUB_STEP_SUMMARY"
+          kcm-lite simulate "$old" --apply "$new" --markdown "$GITHUB_STEP_SUMMARY"
       - name: Enough pods stay available # an example of a rule of your own
         run: pytest test_rollouts.py

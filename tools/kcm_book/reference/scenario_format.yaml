@@ -62,7 +62,7 @@ scenario:
   defaults: {version: 2, batch: default}
   example: |
     version: 2
-    title: Default rate limits on 1.30
+    title: A low rate limit with a large burst on 1.30
     controller: deployment
     reference: incident 42
     lesson: Rate limits slow rollouts.
@@ -71,8 +71,8 @@ scenario:
     release: "1.30"
     start: "2026-03-29T00:30:00Z"
     heartbeat: 5
-    batch: qps
-    managerFlags: [--kube-api-burst=10]
+    batch: burst
+    managerFlags: [--kube-api-qps=10]
     ---
     startAtSecond: 55
 
