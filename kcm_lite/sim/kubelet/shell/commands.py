@@ -27,7 +27,7 @@ from kcm_lite.sim.kubelet.shell.expansion import (
     may_abort,
     without_defaulted,
 )
-from kcm_lite.sim.kubelet.shell.options import FLAGS, KNOWN, read_options
+from kcm_lite.sim.kubelet.shell.options import FLAGS, KNOWN, KNOWN_AT_START, read_options
 from kcm_lite.sim.kubelet.shell.printing import only_prints
 from kcm_lite.sim.kubelet.shell.script import If, Script, parse
 
@@ -65,23 +65,28 @@ def interpret(
     return Result(math.inf, 0) if result and result.seconds > LONGEST_SPAN else result
 
 
+def shell_arguments(
+    argv: Sequence[str], extended: bool = True
+) -> tuple[dict[str, bool], list[str]]:
+    """Return the options on a shell's command line, and the arguments after them."""
+    options, rest = read_options(argv[1:], FLAGS if extended else SHELL_OPTIONS)
+    return options, rest[1:] if extended and rest[:1] == ["--"] else rest
+
+
 def script_of(argv: Sequence[str], extended: bool = True) -> tuple[str, bool] | None:
     """Return the script of ``sh -c`` and whether ``-e`` is set, or None for another command."""
     if not argv or program_of(argv) not in SHELLS:
         return None
-    options, rest = read_options(argv[1:], FLAGS if extended else SHELL_OPTIONS)
-    if extended and rest[:1] == ["--"]:
-        del rest[0]
-    if not rest or "c" not in options or options.keys() - KNOWN - {"c", "l"}:
+    options, rest = shell_arguments(argv, extended)
+    if not rest or "c" not in options or options.keys() - KNOWN_AT_START:
         return None
     return f"set -u\n{rest[0]}" if options.get("u") else rest[0], options.get("e", False)
 
 
 def _positional_parameters(argv: Sequence[str]) -> list[tuple[str, str]]:
     """Return the arguments of ``sh -c`` as variables that are set, but stay unexpanded."""
-    _, rest = read_options(argv[1:])
-    arguments = rest[2:] if rest[:1] == ["--"] else rest[1:]
-    return [(str(i), f"${i}" if value else "") for i, value in enumerate(arguments)]
+    _, rest = shell_arguments(argv)
+    return [(str(i), f"${i}" if value else "") for i, value in enumerate(rest[1:])]
 
 
 @lru_cache(maxsize=128)  # every pod of a template has the same probes and hooks

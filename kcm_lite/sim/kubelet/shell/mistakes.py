@@ -12,13 +12,14 @@ from math import inf
 from typing import NamedTuple
 
 from kcm_lite.sim.kubelet.shell.commands import (
-    SHELL_OPTIONS,
     SHELLS,
     Result,
     interpret,
     program_of,
+    shell_arguments,
 )
 from kcm_lite.sim.kubelet.shell.expansion import MAX_LENGTH, Variables
+from kcm_lite.sim.kubelet.shell.options import KNOWN_AT_START
 from kcm_lite.sim.kubelet.shell.statements import Statement, statements_of
 
 # A path can have spaces too, so a word with a slash needs a further sign of a command line.
@@ -84,9 +85,9 @@ def verdict_of(argv: Sequence[str], variables: Variables, *, has_input: bool) ->
         return None
     if (program := program_of(argv)) not in SHELLS:
         return FOREVER if _follows(argv, last=True) else None
-    options, rest = "", [*argv[1:]]
-    while rest and SHELL_OPTIONS.fullmatch(rest[0]):
-        options += rest.pop(0)[1:]
+    options, rest = shell_arguments(argv)
+    if options.keys() - KNOWN_AT_START:
+        return None
     if "c" not in options:
         text = f"{program} has no script and no input; give it a script with -c, or set stdin: true"
         # A login shell runs the image's profile.
@@ -98,18 +99,22 @@ def verdict_of(argv: Sequence[str], variables: Variables, *, has_input: bool) ->
         text = f'only "{script}" is the script of {program} -c; put its arguments in the same item'
         return None if has_input and not code else Verdict(Result(0.0, code), text)
     statements = statements_of(rest[0])
-    return _script_verdict(statements, options, rest[1:], variables) if statements else None
+    flags = "".join(letter for letter in "eu" if options.get(letter))
+    return _script_verdict(statements, flags, rest[1:], variables) if statements else None
 
 
 def _script_verdict(
-    statements: list[Statement], options: str, arguments: Sequence[str], variables: Variables
+    statements: list[Statement], flags: str, arguments: Sequence[str], variables: Variables
 ) -> Verdict | None:
-    """Reduce a script to a trivial one, or find an endless command that it must reach."""
+    """Reduce a script to a trivial one, or find an endless command that it must reach.
+
+    ``flags`` has the letters of ``-e`` and ``-u``, if the shell starts with those options.
+    """
 
     def run(script: str) -> Result | None:
-        return interpret(["sh", f"-{options}", script, *arguments], variables)
+        return interpret(["sh", f"-{flags}c", script, *arguments], variables)
 
-    reduced, strict = "", "e" in options or "u" in options
+    reduced, strict = "", bool(flags)
     for i, (tokens, end) in enumerate(statements):
         if end == "&":
             reduced += ":\n"

@@ -11,8 +11,10 @@ KNOWN = frozenset(
     | {"hashall", "verbose", "xtrace"}
 )
 """Of these, only ``-e`` and ``-u`` can change the result of a trivial script."""
+KNOWN_AT_START = KNOWN | {"c", "l"}
 
-FLAGS = re.compile(r"[-+][A-Za-z]+|--(login|noprofile|norc)")
+_LONG_FLAGS = {"--login": "l", "--noprofile": "", "--norc": ""}
+FLAGS = re.compile("|".join(["[-+][A-Za-z]+", *_LONG_FLAGS]))
 _LETTERS = {"errexit": "e", "nounset": "u", "noexec": "n", "onecmd": "t"}
 
 
@@ -24,7 +26,7 @@ def read_options(
     rest = deque(words)
     while rest and flags.fullmatch(rest[0]):
         word = rest.popleft()
-        for letter in "" if word.startswith("--") else word[1:]:
+        for letter in _LONG_FLAGS.get(word, word[1:]):
             name = rest.popleft() if letter == "o" and rest else letter
             options[_LETTERS.get(name, name)] = word.startswith("-")
     return options, list(rest)

@@ -103,13 +103,46 @@ def test_a_script_whose_end_depends_on_the_image(script):
         (["sh", "-c", "nohup ./a >/log 2>&1 &\n./b &"], (0, 0)),
         (["sh", "-c", "while true; do :; done & sleep 2"], (2, 0)),
         (["sh", "run.sh"], None),
+        (["bash", "--norc", "-euo", "pipefail"], (0, 0)),
+        (["bash", "-euo", "pipefail", "-c", "sleep", "5"], (0, 1)),
         (["bash", "-l"], None),
+        (["bash", "--login"], None),
+        (["bash", "-i"], None),
+        (["bash", "--version"], None),
+        (["bash", "-euo", "pipefail", "--", "run.sh"], None),
         (["sh", "-c", "nginx", "-g", "daemon off;"], None),
         (["bash", "-euo", "pipefail", "-c", "./a"], None),
     ],
 )
 def test_a_shell_that_has_nothing_to_do(argv, result):
     assert result_of(*argv) == result
+
+
+@pytest.mark.parametrize(
+    ("options", "is_strict"),
+    [
+        ("-ec", True),
+        ("-euo pipefail -c", True),
+        ("-o errexit -c", True),
+        ("-c -o nounset", True),
+        ("--noprofile --norc -eo pipefail -c", True),
+        ("-o pipefail -c", False),
+        ("-e +e -c", False),
+        ("-c --", False),
+        ("--login -c", False),
+    ],
+)
+def test_a_shells_options_decide_only_whether_a_failure_can_end_a_loop(options, is_strict):
+    shell = ["bash", *options.split()]
+    assert result_of(*shell, "while true; do echo a; sleep 5; done") == (inf, 0)
+    assert result_of(*shell, "while true; do ./check; done") == (None if is_strict else (inf, 0))
+    assert result_of(*shell, "while true; do ./check && break; done") is None
+    assert result_of(*shell, "until ./check; do sleep 5; done") is None
+
+
+@pytest.mark.parametrize("options", ["-n -c", "-o noexec -c", "-tc"])
+def test_a_shell_that_may_skip_its_loop(options):
+    assert result_of("bash", *options.split(), "while true; do sleep 5; done") is None
 
 
 def test_a_shell_with_input_waits_for_it():
