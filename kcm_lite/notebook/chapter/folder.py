@@ -102,7 +102,7 @@ class Folder:
 
     def as_run(self, notebook: Notebook, page: Page | None) -> unsaved.AsRun:
         """Add the edits that have run to a saved chapter."""
-        return unsaved.as_run(self.path, notebook, page)
+        return unsaved.as_run(notebook, page)
 
     def place_of(self, cell: Cell) -> str:
         """Return a cell's notebook and section, because Jupyter does not show its ID."""
@@ -123,7 +123,7 @@ class Folder:
         )
         saved = [Cell(chapter, each["id"], source_of(each)) for each in entries]
         heading = ""
-        for cells in unsaved.as_run(self.path, notebook, page, with_plain=True).cells, saved:
+        for cells in unsaved.as_run(notebook, page, with_plain=True).cells, saved:
             for cell in cells:
                 heading = headings.get(cell.id, heading)  # a new cell is not in the file yet
                 if cell.id == cell_id:
@@ -151,7 +151,7 @@ class Folder:
         found = []
         for chapter in chapters:
             notebook = self._read(chapter, is_needed=False)
-            as_run = unsaved.as_run(self.path, notebook, page, with_plain)
+            as_run = unsaved.as_run(notebook, page, with_plain)
             edits = unsaved.edits_in(as_run.cells, notebook)
             found += [Cell(chapter, edit.id, edit.source) for edit in edits]
         return found

@@ -114,7 +114,7 @@ class Chapter:
         elif path != self._file:
             print(f"Warning: cannot find this notebook, so saving has no effect. {self._remedy()}")
         self._file = path
-        if unsaved.is_dropped(self.folder.path, self.page):
+        if unsaved.is_dropped(self.page):
             print("You have dropped this notebook's unsaved edits. To use one again, run it.")
             self.drop_edits()
         before, furthest = self.page.cells, self._furthest()
@@ -210,11 +210,12 @@ class Chapter:
                 obstacle = "the kernel cannot tell which copy of this chapter you have open"
             edits = plain = []
         with suppress(OSError):  # download_work says that it can lack what is not saved
-            unsaved.record(self.folder.path, self.page, plain, unsaved.PLAIN)
+            unsaved.record(self.page, plain, unsaved.PLAIN)
         try:
-            unsaved.record(self.folder.path, self.page, edits)
+            unsaved.record(self.page, edits)
         except OSError as error:
-            obstacle = f"{self.folder.path / unsaved.RECORDS} cannot be written ({error.strerror})"
+            records = unsaved.records_folder(self.page.saved.path)
+            obstacle = f"{records} cannot be written ({error.strerror})"
         if obstacle and obstacle not in self._warned:
             self._warned.add(obstacle)
             print(

@@ -37,7 +37,7 @@ def drop_unsaved(folder: Folder, page: Page | None) -> None:
     report = "\n".join(["Dropped these edits. To use one again, run it:", *names])
     report = places.named(report, partial(folder.find_cell, page=page))
     for chapter in CHAPTERS:
-        unsaved.drop(folder.path, chapter, folder.file_of(chapter))
+        unsaved.drop(chapter, folder.file_of(chapter))
     print(report if names else f"The notebooks in {folder.path} use only their saved cells now.")
 
 

@@ -11,6 +11,8 @@ A record's name has four parts, and it counts only while all of them match:
 3. A digest of the save to which the edits apply, so any later save wins.
 4. The kernel, which holds a lock with that name. A kernel that is killed cannot remove its record.
 
+Records are beside the real file, so a link to a notebook finds them from any folder.
+
 The reader's new plain cells have a separate record, which only ``download_work`` reads.
 """
 
@@ -61,11 +63,15 @@ class AsRun:
     affects_package: bool = False
 
 
-def record(folder: Path, page: Page, edits: Sequence[Edit], kind: str = "") -> None:
+def records_folder(notebook: Path) -> Path:
+    """Return where the records of a file are."""
+    return Path(os.path.realpath(notebook)).with_name(RECORDS)
+
+
+def record(page: Page, edits: Sequence[Edit], kind: str = "") -> None:
     """Replace this kernel's record of a chapter, and remove the files of stopped kernels.
 
     Args:
-        folder: The folder of the reader's notebooks.
         page: The open chapter.
         edits: What to record.
         kind: `PLAIN`, if those are the reader's new plain cells.
@@ -73,10 +79,10 @@ def record(folder: Path, page: Page, edits: Sequence[Edit], kind: str = "") -> N
     Raises:
         OSError: The record cannot be written.
     """
-    records = folder / RECORDS
+    records = records_folder(page.saved.path)
     if os.environ.get(SAVED_ONLY) or not (edits or records.is_dir()):
         return
-    path = _own_record(folder, page, kind)
+    path = _own_record(page, kind)
     try:
         if edits:
             _write(path, msgspec.json.encode(edits), page.saved.path)
@@ -88,28 +94,27 @@ def record(folder: Path, page: Page, edits: Sequence[Edit], kind: str = "") -> N
                 other.unlink(missing_ok=True)
 
 
-def drop(folder: Path, chapter: int, notebook: Path) -> None:
+def drop(chapter: int, notebook: Path) -> None:
     """Empty all kernels' records of a file. Each of them learns of that from `is_dropped`.
 
     Raises:
         OSError: A record cannot be written.
     """
-    for path in _records_of(folder, chapter, notebook):
+    for path in _records_of(chapter, notebook):
         write_file(path, DROPPED)
 
 
-def is_dropped(folder: Path, page: Page) -> bool:
+def is_dropped(page: Page) -> bool:
     """Return whether the reader has dropped the edits that this kernel has last recorded."""
     with suppress(OSError):
-        return _own_record(folder, page).read_bytes() == DROPPED
+        return _own_record(page).read_bytes() == DROPPED
     return False
 
 
-def as_run(folder: Path, notebook: Notebook, page: Page | None, with_plain: bool = False) -> AsRun:
+def as_run(notebook: Notebook, page: Page | None, with_plain: bool = False) -> AsRun:
     """Add the edits that have run to a saved chapter.
 
     Args:
-        folder: The folder of the reader's notebooks.
         notebook: The file that is in use for the chapter.
         page: The chapter that this kernel has open. No other kernel counts for that one.
         with_plain: Whether to add the reader's new plain cells too.
@@ -119,7 +124,7 @@ def as_run(folder: Path, notebook: Notebook, page: Page | None, with_plain: bool
         if page.saved != notebook:
             return AsRun(notebook.cells)
         return AsRun(_with_edits(chapter, page.cells, page.plain.values() if with_plain else ()))
-    paths = _records_of(folder, chapter, notebook.path, with_plain)
+    paths = _records_of(chapter, notebook.path, with_plain)
     paths = [path for path in paths if _digest(notebook) in path.name]
     name = notebook.path.name
     problem = ""
@@ -147,9 +152,9 @@ def as_run(folder: Path, notebook: Notebook, page: Page | None, with_plain: bool
     return AsRun(_with_edits(chapter, notebook.cells, agreed), left_out, problem, affects_package)
 
 
-def recorded_edits(folder: Path, chapter: int, notebook: Path, with_plain: bool) -> Iterator[Edit]:
+def recorded_edits(chapter: int, notebook: Path, with_plain: bool) -> Iterator[Edit]:
     """Yield the edits to any save of a file, for when that file can no longer be read."""
-    for path in _records_of(folder, chapter, notebook, with_plain):
+    for path in _records_of(chapter, notebook, with_plain):
         with suppress(OSError, msgspec.DecodeError):
             yield from _read(path)
 
@@ -201,18 +206,19 @@ def _read(path: Path) -> list[Edit]:
         return []
 
 
-def _own_record(folder: Path, page: Page, kind: str = "") -> Path:
+def _own_record(page: Page, kind: str = "") -> Path:
     prefix = _prefix(page.chapter, page.saved.path)
-    return folder / RECORDS / f"{kind}{prefix}.{_digest(page.saved)}.{KERNEL}"
+    return records_folder(page.saved.path) / f"{kind}{prefix}.{_digest(page.saved)}.{KERNEL}"
 
 
-def _records_of(folder: Path, chapter: int, notebook: Path, with_plain: bool = False) -> list[Path]:
+def _records_of(chapter: int, notebook: Path, with_plain: bool = False) -> list[Path]:
     if os.environ.get(SAVED_ONLY):
         return []
+    records = records_folder(notebook)
     pattern = f"{_prefix(chapter, notebook)}.*.*"
-    paths = sorted((folder / RECORDS).glob(pattern))
+    paths = sorted(records.glob(pattern))
     if with_plain:  # they come last, because one can be below a new exported cell
-        paths += sorted((folder / RECORDS).glob(PLAIN + pattern))
+        paths += sorted(records.glob(PLAIN + pattern))
     return list(filter(_is_running, paths))
 
 

@@ -40,7 +40,7 @@ def notebook_files(
     files: Files = {}
     for chapter in CHAPTERS:
         try:
-            files |= _files_of(folder.read(chapter), folder, page, warn, with_plain)
+            files |= _files_of(folder.read(chapter), page, warn, with_plain)
         except CellError:
             files |= _files_of_unreadable(chapter, folder, page, warn, with_plain)
     for path in unknown_chapters(folder.path):
@@ -51,11 +51,9 @@ def notebook_files(
     return files
 
 
-def _files_of(
-    notebook: Notebook, folder: Folder, page: Page | None, warn: Warn, with_plain: bool
-) -> Files:
+def _files_of(notebook: Notebook, page: Page | None, warn: Warn, with_plain: bool) -> Files:
     chapter = notebook.reading.chapter
-    as_run = unsaved.as_run(folder.path, notebook, page, with_plain)
+    as_run = unsaved.as_run(notebook, page, with_plain)
     texts = _texts(chapter, as_run.left_out)
     if as_run.problem:
         copies = f" Each version is in its folder {LEFT_OUT}." if texts else ""
@@ -81,10 +79,10 @@ def _files_of_unreadable(
             files[f"{LEFT_OUT}/{path.name}.damaged"] = content
     if page and page.chapter == chapter:
         outcome = f"has chapter {chapter} as this kernel last ran it"
-        chapter_files = _files_of(page.saved, folder, page, warn, with_plain)
+        chapter_files = _files_of(page.saved, page, warn, with_plain)
     else:
         outcome = f"lacks chapter {chapter}"
-        files |= _texts(chapter, unsaved.recorded_edits(folder.path, chapter, path, with_plain))
+        files |= _texts(chapter, unsaved.recorded_edits(chapter, path, with_plain))
         chapter_files = {}
     remains = f" What remains of it is in the file's folder {LEFT_OUT}." if files else ""
     warn(

@@ -450,6 +450,37 @@ def test_an_export_has_the_edit_without_the_libraries_of_a_kernel(kernels, tmp_p
     assert "BACKOFF_BASE = 71" in zipfile.Path(wheel, "my_manager/job.py").read_text()
 
 
+@pytest.mark.parametrize("link", ["to another folder", "within its folder", "to the folder"])
+def test_an_export_has_the_edit_to_a_linked_notebook(kernels, tmp_path, monkeypatch, link):
+    real, work = tmp_path / "real", tmp_path / "work"
+    real.mkdir()
+    job = edited_job(kernels[0], real, 70)
+    if link == "to another folder":
+        work.mkdir()
+        (work / job.path.name).symlink_to(job.path)
+    else:
+        work.symlink_to(real)
+    if link == "within its folder":
+        job.path.symlink_to(job.path.rename(real / "mine.ipynb"))
+    job.path = work / job.path.name
+    job.connect(work)
+    job.run(job.cells[0].id)
+    (cell,) = (cell for cell in job.cells if "\nBACKOFF_BASE = 70" in cell.source)
+    job.run(job.edit(cell.id, "BACKOFF_BASE = 70", "BACKOFF_BASE = 71"))
+    monkeypatch.chdir(work)
+    monkeypatch.setattr(kernel, "opened", None)
+
+    def exported_job():
+        shutil.rmtree("dist", ignore_errors=True)
+        assert cli.main(["export"]) == 0
+        (wheel,) = work.glob("dist/*.whl")
+        return zipfile.Path(wheel, "my_manager/job.py").read_text()
+
+    assert "BACKOFF_BASE = 71" in exported_job()
+    drop_unsaved_edits()
+    assert "BACKOFF_BASE = 10" in exported_job()
+
+
 def test_a_project_has_the_edit_in_its_package_and_its_notebooks(kernels, tmp_path, monkeypatch):
     edited_job(kernels[0], tmp_path, 71)
     monkeypatch.chdir(tmp_path)
