@@ -120,7 +120,7 @@ def find_notebook(folder: Path, chapter: int) -> Path | None:
 
 def notebooks_in(folder: Path) -> list[Path]:
     """Return a folder's notebooks. During a save, Jupyter keeps a hidden copy, which is not one."""
-    return sorted(path for path in folder.glob("[!.]*.ipynb") if path.is_file())
+    return sorted(path for path in folder.glob("[!.]*.ipynb") if os.path.isfile(path))
 
 
 def renamed_notebooks(folder: Path) -> list[Path]:
@@ -135,7 +135,7 @@ def book_notebook(chapter: int) -> Path:
 
 def is_chapter(path: Path, chapter: int) -> bool:
     """Return whether a file is a notebook that opens a chapter and exports code."""
-    return path.is_file() and chapter_in(path) == chapter
+    return os.path.isfile(path) and chapter_in(path) == chapter
 
 
 def unknown_chapters(folder: Path) -> list[Path]:

@@ -212,9 +212,10 @@ def _own_record(page: Page, kind: str = "") -> Path:
 
 
 def _records_of(chapter: int, notebook: Path, with_plain: bool = False) -> list[Path]:
-    if os.environ.get(SAVED_ONLY):
-        return []
     records = records_folder(notebook)
+    # Unlike Path's methods, this does not raise if a link leads into an unreadable folder.
+    if os.environ.get(SAVED_ONLY) or not os.path.isdir(records):
+        return []
     pattern = f"{_prefix(chapter, notebook)}.*.*"
     paths = sorted(records.glob(pattern))
     if with_plain:  # they come last, because one can be below a new exported cell

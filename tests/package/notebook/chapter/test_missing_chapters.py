@@ -16,7 +16,7 @@ from kcm_lite.notebook.downloads import upload
 from kcm_lite.workbook import cells, transfer
 from kcm_lite.workbook.cells import MANAGER_CHAPTERS, read_cells
 from kcm_lite.workbook.transfer import file_name
-from tests.support.commands import run_unprivileged
+from tests.support.commands import UNPRIVILEGED, run_unprivileged
 from tests.support.front_end import KINDS, Editor, started_kernel
 from tests.support.saved_work import chapter, encoded, written
 
@@ -114,6 +114,26 @@ def test_a_broken_link_is_named(work, capsys, command, target):
     (work / file_name(4)).symlink_to(target)
     assert cli.main([command, "work"]) == 2
     assert f"4_job.ipynb is a link to {target}, which cannot be read" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("linked", [2, 7])
+def test_a_link_into_an_unreadable_folder_stops_only_what_needs_it(tmp_path, linked):
+    work = tmp_path / "work"
+    locked(tmp_path / "private", linked)
+    with started_kernel(prefix=UNPRIVILEGED) as started:
+        job = Editor(started, "JupyterLab", work, read_cells(), 4)
+        link = work / file_name(linked)
+        link.unlink()
+        link.symlink_to(tmp_path / "private" / link.name)
+        job.connect(work)
+        opened = job.run(job.cells[0].id)
+        saved = job.evaluate("from kcm_lite.notebook import *\ndownload_work()")
+    assert "PermissionError" not in opened
+    assert (f"{link.name} is a link to" in opened) == (linked < 4)
+    assert f"lacks chapter {linked}" in " ".join(saved.split())
+    assert 4 in transfer.read_work(work / "dist/my-work.zip").notebooks
+    status, error = as_user("export", work, "--output", tmp_path / "dist")
+    assert status == 2 and f"{link.name} is a link to" in error
 
 
 @pytest.mark.parametrize("command", COMMANDS)
