@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import stat
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -120,7 +121,14 @@ def find_notebook(folder: Path, chapter: int) -> Path | None:
 
 def notebooks_in(folder: Path) -> list[Path]:
     """Return a folder's notebooks. During a save, Jupyter keeps a hidden copy, which is not one."""
-    return sorted(path for path in folder.glob("[!.]*.ipynb") if os.path.isfile(path))
+    return sorted(path for path in folder.glob("[!.]*.ipynb") if _could_be_file(path))
+
+
+def _could_be_file(path: Path) -> bool:
+    try:
+        return stat.S_ISREG(path.stat().st_mode)
+    except OSError as error:  # a link into an unreadable folder can lead to the reader's chapter
+        return isinstance(error, PermissionError)
 
 
 def renamed_notebooks(folder: Path) -> list[Path]:
@@ -149,6 +157,8 @@ def chapter_in(path: Path) -> int | None:
         status = path.stat()
     except FileNotFoundError:  # it has just been renamed or deleted
         return None
+    except PermissionError:
+        return UNREADABLE
     chapter = _chapter_of_version(path, (status.st_mtime_ns, status.st_ctime_ns, status.st_size))
     if chapter != UNREADABLE:
         LAST_KNOWN[path] = chapter

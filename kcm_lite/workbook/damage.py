@@ -75,7 +75,7 @@ def _earlier_chapters(path: Path) -> list[int | None]:
 
 def _looks_new(path: Path) -> bool:
     """Editors create empty files. Among a few chosen chapters, such a file fills no gap."""
-    if path.stat().st_size:
+    if not os.path.exists(path) or path.stat().st_size:
         return False
     present = sum(find_notebook(path.parent, chapter) is not None for chapter in CHAPTERS)
     gaps = len(CHAPTERS) - present

@@ -222,7 +222,8 @@ class Folder:
         """Return the folder with the open file's new name, which the front end does not pass on."""
         if self.named is None or self.named.exists():
             return self
-        renamed = (path for path in notebooks_in(self.path) if path.stat().st_ino == inode)
+        reachable = filter(os.path.exists, notebooks_in(self.path))
+        renamed = (path for path in reachable if path.stat().st_ino == inode)
         return replace(self, named=next(renamed, self.named))
 
     def unused_copies(self, chapter: int) -> list[Path]:

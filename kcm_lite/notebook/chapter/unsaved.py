@@ -213,7 +213,7 @@ def _own_record(page: Page, kind: str = "") -> Path:
 
 def _records_of(chapter: int, notebook: Path, with_plain: bool = False) -> list[Path]:
     records = records_folder(notebook)
-    # Unlike Path's methods, this does not raise if a link leads into an unreadable folder.
+    # Before Python 3.14, Path.is_dir raises if a link leads into an unreadable folder.
     if os.environ.get(SAVED_ONLY) or not os.path.isdir(records):
         return []
     pattern = f"{_prefix(chapter, notebook)}.*.*"

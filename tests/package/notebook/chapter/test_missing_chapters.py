@@ -129,11 +129,29 @@ def test_a_link_into_an_unreadable_folder_stops_only_what_needs_it(tmp_path, lin
         opened = job.run(job.cells[0].id)
         saved = job.evaluate("from kcm_lite.notebook import *\ndownload_work()")
     assert "PermissionError" not in opened
-    assert (f"{link.name} is a link to" in opened) == (linked < 4)
+    assert f"{link.name} is a link to" in opened if linked < 4 else opened == ""
     assert f"lacks chapter {linked}" in " ".join(saved.split())
     assert 4 in transfer.read_work(work / "dist/my-work.zip").notebooks
     status, error = as_user("export", work, "--output", tmp_path / "dist")
     assert status == 2 and f"{link.name} is a link to" in error
+
+
+@pytest.mark.parametrize("command", COMMANDS)
+def test_an_unreadable_link_with_another_name_can_be_a_missing_chapter(work, command):
+    locked(Path("private"), 4)
+    (work / "mine.ipynb").symlink_to(Path("private", file_name(4)).resolve())
+    status, error = as_user(command, "work")
+    assert status == 2 and "mine.ipynb is a link to" in error
+
+
+@pytest.mark.parametrize("target", ["private/notes.ipynb", "gone.ipynb", "folder"])
+def test_an_unrelated_link_stops_nothing(work, target):
+    locked(Path("private"))
+    Path("folder").mkdir()
+    if target == "private/notes.ipynb":
+        written(work / file_name(4), chapter(4))
+    (work / "notes.ipynb").symlink_to(Path(target).resolve())
+    assert as_user("export", "work") == (0, "")
 
 
 @pytest.mark.parametrize("command", COMMANDS)
