@@ -23,16 +23,14 @@
 # make pins      pin the newest versions of the requirements, and of plotly.js
 #                (ADD=matplotlib only adds and installs a package that your pages need)
 # make pictures  save the README's plots from the built book
-# make clean     remove what was built; make clean-all removes the environment too
+# make clean     remove what was built, except your exports in dist/; make clean-all removes .venv too
 #
-# PYTHON=python3.14 selects the interpreter when .venv is first created.
+# When it creates .venv, make looks for Python 3.14 or later. PYTHON=python3.15 selects one.
 
 VENV := .venv
 ifeq ($(OS),Windows_NT)
-PYTHON ?= python
 BIN := $(VENV)/Scripts
 else
-PYTHON ?= python3
 BIN := $(VENV)/bin
 endif
 
@@ -145,20 +143,28 @@ pictures: book $(VENV)/dev-ready
 	$(BIN)/python tools/pictures.py
 
 clean:
-	rm -rf _build build dist *.egg-info .pytest_cache .mypy_cache .ruff_cache .import_linter_cache .hypothesis
+	rm -rf _build build *.egg-info .pytest_cache .mypy_cache .ruff_cache .import_linter_cache .hypothesis
 
 clean-all: clean
 	rm -rf $(VENV)
 
+PYTHONS = $(if $(PYTHON),"$(PYTHON)",python3.14 python3 python3.15 python)
+PRINT_IF_NEW = import sys; sys.version_info < (3, 14) and sys.exit(1); print(sys.executable)
+# The second round runs outside the clone, where pyenv ignores .python-version.
+FOUND = $(shell for folder in . /; do for name in $(PYTHONS); do \
+  (cd $$folder && $$name -c '$(PRINT_IF_NEW)') 2>/dev/null && exit; done; done)
+INTERPRETER = $(if $(FOUND),"$(FOUND)",$(or $(PYTHON),python3))
+
 # Debian keeps venv in a package of its own; as root, fetch it.
 $(VENV)/pyvenv.cfg:
-	@$(PYTHON) tools/check_python.py
+	@$(INTERPRETER) tools/check_python.py
 	@echo "Creating $(VENV)"
-	@$(PYTHON) -m venv $(VENV) || { \
+	@$(INTERPRETER) -m venv $(VENV) || { \
 	  test "$$(id -u)" = 0 && apt-get update -qq && apt-get install -y -qq python3-venv && \
-	  $(PYTHON) -m venv --clear $(VENV); }
+	  $(INTERPRETER) -m venv --clear $(VENV); }
 
 $(VENV)/book-ready: requirements.txt pyproject.toml setup.py | $(VENV)/pyvenv.cfg
+	@$(BIN)/python tools/check_python.py $(VENV)
 	$(BIN)/python tools/install.py requirements.txt
 	@touch $@
 

@@ -58,11 +58,11 @@ def on_simpy(keys: int, workers: int) -> Result:
     queue = simpy.Store(env)
     events: list[int] = []
 
-    def write() -> Generator[Any, Any, None]:
+    def write() -> Generator[Any, Any]:
         yield env.timeout(SEND)
         yield env.timeout(ANSWER)
 
-    def worker() -> Generator[Any, Any, None]:
+    def worker() -> Generator[Any, Any]:
         while True:
             key = yield queue.get()
             yield env.timeout(READ)

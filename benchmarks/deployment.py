@@ -68,7 +68,7 @@ def simpy_events_per_second(processes: int = 2_000, steps: int = 100) -> float:
 
     env = simpy.Environment()
 
-    def wait(number: int) -> Generator[Any, Any, None]:
+    def wait(number: int) -> Generator[Any, Any]:
         for _ in range(steps):
             yield env.timeout(1 + number % 7)
 

@@ -16,7 +16,7 @@ NEWEST = (3, 15)
 PIP = (sys.executable, "-m", "pip", "install", "-q", "--disable-pip-version-check")
 ADVICE = """\
 The requirements in {file} cannot be installed on Python {version}; see pip's error above.
-Python 3.11 to 3.15 is supported. Get one from https://www.python.org/downloads/, or with
+Python 3.14 and 3.15 are supported. Get one from https://www.python.org/downloads/, or with
 `uv python install 3.14`, and then run:
   make clean-all
   make book PYTHON=python3.14

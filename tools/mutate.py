@@ -96,10 +96,7 @@ class Baseline:
     def __init__(self, source: Path) -> None:
         import coverage  # --help works without it
 
-        # Without `branch`, Python 3.11 can miss a line after an `await` that handled an exception.
-        self.coverage = coverage.Coverage(
-            data_file=None, config_file=False, include=f"{source}/*", branch=True
-        )
+        self.coverage = coverage.Coverage(data_file=None, config_file=False, include=f"{source}/*")
         self.coverage.set_option("run:core", "ctrace")  # the others have no contexts
         self.seconds: dict[str, float] = defaultdict(float)
 

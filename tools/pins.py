@@ -17,10 +17,12 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 
 from kcm_book.assets import pin_plotly
+from kcm_lite.workbook.pythons import OLDEST_PYTHON
 
 ROOT = Path(__file__).resolve().parent.parent
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
 EXTRAS = PROJECT["optional-dependencies"]
+OLDEST = "{}.{}".format(*OLDEST_PYTHON)
 
 OWN_LIST = "requirements-own.txt"
 OWN_HEADING = "# What your own pages need. To add a package, run: make pins ADD=NAME"
@@ -77,8 +79,8 @@ def resolve(requirements: Sequence[str], constraints: Sequence[str]) -> dict[str
         limits.write_text("\n".join(constraints), encoding="utf-8")
         command = [sys.executable, "-m", "pip", "install", "-q", "--disable-pip-version-check"]
         command += ["--dry-run", "--ignore-installed", f"--report={report}", f"-c{limits}"]
-        if sys.version_info[:2] != (3, 11):  # the oldest version that we support
-            command += ["--python-version=3.11", "--only-binary=:all:", f"--target={folder}"]
+        if sys.version_info[:2] != OLDEST_PYTHON:
+            command += [f"--python-version={OLDEST}", "--only-binary=:all:", f"--target={folder}"]
         if subprocess.call([*command, *requirements]):
             sys.exit("pip found no versions that fit together, so no file was changed.")
         packages = [item["metadata"] for item in json.loads(report.read_bytes())["install"]]
@@ -125,10 +127,10 @@ def add(requirements: Sequence[str]) -> None:
 
 def update() -> None:
     """Resolve all three lists, and only then write the files."""
-    if (sys.platform, sys.version_info[:2]) != ("linux", (3, 11)):
+    if (sys.platform, sys.version_info[:2]) != ("linux", OLDEST_PYTHON):
         sys.exit(
-            "The pins must install on the oldest Python, so resolve them on Linux with 3.11: "
-            "make clean-all pins PYTHON=python3.11"
+            f"The pins must install on the oldest Python, so resolve them on Linux with {OLDEST}: "
+            f"make clean-all pins PYTHON=python{OLDEST}"
         )
     plotly, script = pin_plotly.newest_pair(json.loads(pin_plotly.PIN.read_bytes()))
     limits = [name + limit for name, (limit, _) in LIMITS.items()]

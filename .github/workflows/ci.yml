@@ -14,7 +14,7 @@ jobs:
     timeout-minutes: 15
     strategy:
       fail-fast: false
-      matrix: {python: ["3.11", "3.12", "3.13", "3.14", "3.15"]}
+      matrix: {python: ["3.14", "3.15"]}
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
@@ -27,7 +27,7 @@ jobs:
         if: ${{ !cancelled() }}
   check:
     runs-on: ubuntu-latest
-    container: python:3.11-bookworm
+    container: python:3.14-bookworm
     timeout-minutes: 60
     strategy:
       fail-fast: false

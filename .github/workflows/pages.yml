@@ -16,7 +16,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
-        with: {python-version: "3.11", cache: pip, cache-dependency-path: "requirements*.txt"}
+        with: {python-version: "3.14", cache: pip, cache-dependency-path: "requirements*.txt"}
       - id: pages
         uses: actions/configure-pages@v6
       - run: make pdf epub

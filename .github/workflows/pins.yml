@@ -7,7 +7,7 @@ permissions: {contents: read}
 jobs:
   check:
     runs-on: ubuntu-latest
-    container: python:3.11-bookworm
+    container: python:3.14-bookworm
     timeout-minutes: 60
     strategy:
       fail-fast: false

@@ -171,7 +171,7 @@ async def create_pods(c: FleetController, fleet: Fleet, count: int) -> None:
     for created in range(count):
         try:
             await c.client.create(new_pod(fleet))
-        except (StatusError, OSError):
+        except StatusError, OSError:
             # Do not wait for this pod, or for those that we have not requested.
             c.expectations.lower_expectations(uid, count - created, 0)
             raise
@@ -184,7 +184,7 @@ async def delete_pods(c: FleetController, fleet: Fleet, pods: list[Pod]) -> None
         try:
             with suppress(NotFound):  # Already deleted: the watch will report it.
                 await c.client.delete(Pod, pod.metadata.namespace, pod.metadata.name)
-        except (StatusError, OSError):
+        except StatusError, OSError:
             for remaining in pods[deleted:]:
                 c.expectations.deletion_observed(uid, object_key(remaining))
             raise

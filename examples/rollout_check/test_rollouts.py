@@ -33,7 +33,6 @@ def running(tmp_path: Path) -> Path:
     command = ["git", "archive", "--format=tar", BASE]  # a kustomization can use other folders
     archive = subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout
     with tarfile.open(fileobj=io.BytesIO(archive)) as tar:
-        tar.extraction_filter = getattr(tarfile, "data_filter", None)  # added in Python 3.11.4
         tar.extractall(tmp_path)
     return tmp_path / MANIFESTS
 

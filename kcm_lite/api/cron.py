@@ -44,7 +44,7 @@ def load_location(name: str) -> tzinfo:
         raise ValueError("time: invalid location name")
     try:
         return ZoneInfo(name)
-    except (LookupError, ValueError, OSError):
+    except LookupError, ValueError, OSError:
         raise ValueError(f"unknown time zone {name}") from None
 
 

@@ -127,7 +127,7 @@ def _test(requirement: Requirement) -> Callable[[Labels], bool]:
     def compare(labels: Labels) -> bool:
         try:
             number = parse_int(labels[key])
-        except (KeyError, ValueError):  # a missing or non-integer label never matches
+        except KeyError, ValueError:  # a missing or non-integer label never matches
             return False
         return number > bound if operator == GREATER_THAN else number < bound
 

@@ -7,7 +7,6 @@ dump's workloads will end.
 
 from __future__ import annotations
 
-import errno
 import logging
 import sys
 import warnings
@@ -53,11 +52,6 @@ def _run(words: list[str]) -> int:
             sys.stdout.flush()  # also after --help, which raises SystemExit
     except OSError as error:
         return print_file_error(error)
-    except RuntimeError as error:
-        cause = error.__context__  # before Python 3.13, Path.resolve reports a link loop this way
-        if isinstance(cause, OSError) and cause.errno == errno.ELOOP:
-            return print_file_error(cause)
-        raise
 
 
 def _dispatch(words: list[str]) -> int:

@@ -19,7 +19,6 @@ from kcm_lite.notebook.grading.grade import Grade, count
 from kcm_lite.notebook.grading.process import grade_in_process
 from kcm_lite.util.escaping import escape
 from kcm_lite.util.files import check_overwrite, check_writable, write_file
-from kcm_lite.workbook import pythons
 
 PARTS = "blanks", "exercises", "rules", "features"
 COUNTS = [
@@ -56,8 +55,6 @@ def _grade_all(args: argparse.Namespace, temporary: Path) -> int:
         _report(f"[{number}/{len(found.rows)}] Checking {each.name}")
         rows.append((each.name, _grade(each, args.timeout)))
     _report_left_out(found.left_out)
-    if any(grade.has_failure for _, grade in rows) and (note := pythons.note_for_work()):
-        _report(note)
     code = 1 if any(each.problem for each in found.rows) else _exit_code(rows)
     if args.csv == "-":
         print(as_csv(rows), end="")

@@ -174,7 +174,7 @@ async def try_acquire_or_renew(elector: LeaderElector) -> bool:
     """Try once to acquire or renew the lease, and return whether that succeeded."""
     try:
         return await _try(elector)
-    except (AlreadyExists, Conflict):  # another candidate wrote first
+    except AlreadyExists, Conflict:  # another candidate wrote first
         return False
     except (StatusError, OSError) as error:
         log_failure("leader-election", "acquire or renew the lease", error, key=elector.config.name)
@@ -197,7 +197,7 @@ async def _try(elector: LeaderElector) -> bool:
         desired = _follow(desired, elector.observed_record)  # copies acquire_time from that record
         try:
             return await _write(elector, desired)
-        except (StatusError, OSError):
+        except StatusError, OSError:
             pass  # our copy may be stale, so fall back to reading the Lease
     return await _take_slow_path(elector, desired, now)
 
@@ -288,7 +288,7 @@ def ending(callback: Callable[[], object]) -> Iterator[None]:
     """
     try:
         yield
-    except (Exception, asyncio.CancelledError):
+    except Exception, asyncio.CancelledError:
         callback()
         raise
     callback()
@@ -345,7 +345,7 @@ async def release(elector: LeaderElector) -> bool:
             except Conflict:  # a renewal that was cancelled can still reach the API server
                 is_ours = (await lock.get()).holder_identity == lock.identity
                 return is_ours and await _write(elector, free)
-    except (StatusError, OSError):
+    except StatusError, OSError:
         return False
 
 

@@ -194,7 +194,7 @@ async def node_exists(gcc: PodGCController, name: str) -> bool:
         await gcc.client.get(Node, "", name)
     except NotFound:
         return False
-    except (StatusError, OSError):
+    except StatusError, OSError:
         pass
     return True
 
@@ -240,7 +240,7 @@ async def _force_delete(
         await gcc.client.delete(Pod, meta.namespace, meta.name, options)
     except NotFound:
         pass
-    except (StatusError, OSError):
+    except StatusError, OSError:
         gcc.ticks.wake()
 
 

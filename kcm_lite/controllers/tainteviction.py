@@ -236,7 +236,7 @@ async def delete_pod(tc: TaintEvictionController, key: str) -> None:
     for _ in range(TRIES):
         try:
             await add_condition_and_delete_pod(tc, key)
-        except (StatusError, OSError):
+        except StatusError, OSError:
             await tc.clock.sleep(PAUSE)
         else:
             return

@@ -87,7 +87,7 @@ def handle_get(
     try:
         if denial := _deny(endpoints, url.path, authorization, user):
             return denial
-    except (StatusError, OSError):  # the client may be anonymous, so only the log has the details
+    except StatusError, OSError:  # the client may be anonymous, so only the log has the details
         return _status(500, "InternalError", "the API server could not review this request")
     with endpoints.reading:
         return _content(endpoints, url.path, parse_qs(url.query, keep_blank_values=True))

@@ -101,7 +101,7 @@ def self_signed(
 
     def builder(subject: str, key: Key, ca: bool) -> CertificateBuilder:
         start = now - timedelta(hours=1)
-        # Strict verification, the default since Python 3.13, requires key usage and identifiers.
+        # Strict verification, which is Python's default, requires key usage and identifiers.
         key_usage = x509.KeyUsage(
             digital_signature=True,
             content_commitment=False,
@@ -226,7 +226,7 @@ def _signer(blocks: list[bytes]) -> Sign:
         try:
             key = load_der_private_key(block, None)
             break
-        except (ValueError, TypeError, UnsupportedAlgorithm):
+        except ValueError, TypeError, UnsupportedAlgorithm:
             continue
     else:
         raise ValueError(NO_KEY)
@@ -262,7 +262,7 @@ def _algorithm(key: Any) -> tuple[str, Callable[[bytes], bytes]]:
     digest, size = digests[key.curve.name], (key.curve.key_size + 7) // 8
     try:  # sign deterministically, so that the same seed produces the same token
         ecdsa = ec.ECDSA(digest, deterministic_signing=True)
-    except (TypeError, UnsupportedAlgorithm):  # older library versions use a random nonce
+    except TypeError, UnsupportedAlgorithm:  # older library versions use a random nonce
         ecdsa = ec.ECDSA(digest)
 
     def signature(text: bytes) -> bytes:

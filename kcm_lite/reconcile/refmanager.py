@@ -209,5 +209,5 @@ async def release(manager: ControllerRefManager[T], obj: T) -> None:
     owner = manager.controller.metadata.uid
     try:
         await manager.patch(obj, release_patch([owner], obj.metadata.uid, manager.finalizers))
-    except (NotFound, Invalid):
+    except NotFound, Invalid:
         return

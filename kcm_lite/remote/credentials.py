@@ -201,7 +201,7 @@ def _parse_output(output: bytes) -> Any:
         return json.loads(output)
     try:
         return load_documents(output.decode())[0].raw
-    except (ManifestError, IndexError):  # the parser's message could quote the token
+    except ManifestError, IndexError:  # the parser's message could quote the token
         raise ValueError("the output is not a JSON or YAML object") from None
 
 

@@ -114,7 +114,7 @@ def _is_ours(path: Path) -> bool:
     try:
         text = read_text(str(path))
         msgspec.convert([document.raw for document in load_documents(text)], tuple[_OurConfig])
-    except (ManifestError, msgspec.ValidationError):
+    except ManifestError, msgspec.ValidationError:
         return False
     return not re.search(r"(^|\s)#", text)  # a comment may hold the credentials of another cluster
 

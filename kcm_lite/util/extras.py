@@ -26,7 +26,7 @@ def install_hint(extra: str) -> str:
     else:
         hint = command.format(f'".[{extra}]"') + f" in a checkout of {_NAME}"
     if extra == "cel" and sys.version_info >= (3, 15):  # as in the extra's marker
-        hint += " with Python 3.14 or earlier, because the library has no wheels for later versions"
+        hint += " with Python 3.14, because the library has no wheels for later versions"
     return hint
 
 
@@ -49,7 +49,7 @@ def _metadata(file: str) -> str:
 
     try:
         return metadata.distribution(_NAME).read_text(file) or ""
-    except (metadata.PackageNotFoundError, OSError, ValueError):
+    except metadata.PackageNotFoundError, OSError, ValueError:
         return ""
 
 
@@ -64,7 +64,7 @@ def _recorded_requirement(extra: str) -> str | None:
     """Return a requirement for the source that the installer recorded (PEP 610), if any."""
     try:
         return _requirement(json.loads(_metadata("direct_url.json")), extra)
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return None
 
 

@@ -169,7 +169,7 @@ def chapter_in(path: Path) -> int | None:
 def _chapter_of_version(path: Path, _version: object) -> int | None:
     try:
         return chapter_of(parse_notebook(saved_content(path)), path.stem)
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return UNREADABLE
 
 

@@ -52,7 +52,7 @@ def paths_in_file(content: bytes) -> set[str]:
     """Return the paths that travel with a notebook. A damaged one is left for its reader."""
     try:
         texts = _markdown_of(json.loads(content))
-    except (ValueError, KeyError, TypeError, RecursionError):
+    except ValueError, KeyError, TypeError, RecursionError:
         return set()
     return {path for text in texts for path in paths_in(text) if can_travel(path)}
 

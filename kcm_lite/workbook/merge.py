@@ -36,7 +36,7 @@ def merge(base: str, edited: str, current: str) -> str | None:
     merged = "\n".join(lines)
     try:
         compile(merged, "<cell>", "exec", PyCF_ALLOW_TOP_LEVEL_AWAIT, dont_inherit=True)
-    except (SyntaxError, ValueError):  # for example, the book has indented the edited block
+    except SyntaxError, ValueError:  # for example, the book has indented the edited block
         return None
     return merged
 

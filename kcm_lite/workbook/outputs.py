@@ -18,5 +18,5 @@ def file_without_outputs(content: bytes) -> bytes:
     try:
         notebook = without_outputs(json.loads(content))
         return f"{json.dumps(notebook, indent=1, ensure_ascii=False)}\n".encode()
-    except (ValueError, KeyError, TypeError, AttributeError):
+    except ValueError, KeyError, TypeError, AttributeError:
         return content

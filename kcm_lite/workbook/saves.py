@@ -44,7 +44,7 @@ def saved_content(path: Path) -> bytes:
 
     try:
         return read_after_save(path, complete_content)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return path.read_bytes()
 
 

@@ -32,7 +32,7 @@ def _code(source: str) -> object:
     try:
         with warnings.catch_warnings(action="ignore"):  # running the cell shows them
             tree = _tree(ast.parse(source))
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
+    except SyntaxError, ValueError, RecursionError, MemoryError:
         return [line.rstrip() for line in source.splitlines() if line.strip()]
     comments = [text for quote, text in STRING_OR_COMMENT.findall(source) if not quote]
     return tree, ["".join(text.split()) for text in comments]

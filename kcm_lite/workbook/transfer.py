@@ -219,7 +219,7 @@ def _read_files(path: Path) -> list[tuple[PurePosixPath, bytes]]:
                     if _is_work(name):
                         with open_entry(archive, entry) as file:
                             files.append((name, file.read(entry.file_size)))
-    except (zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, UnicodeError):
+    except zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, UnicodeError:
         raise WorkError(
             f"{path.name} is not a complete ZIP file or a notebook. Save or download it again."
         ) from None

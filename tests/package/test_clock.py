@@ -768,7 +768,6 @@ class TestAsyncio:
             assert names == ["task-1", "task-2", "task-3"]
             clock.close()
 
-    @pytest.mark.skipif(sys.version_info < (3, 12), reason="eager tasks came with 3.12")
     def test_eager_tasks(self, clock: VirtualClock) -> None:
         seen: list[str] = []
 
@@ -1138,7 +1137,7 @@ print(*lines, sep="\\n")
 
 def interpreters() -> list[str]:
     """This Python, and each other one at hand that has the packages; more in KCM_LITE_PYTHONS."""
-    names = [f"python3.{minor}" for minor in range(11, 15)]
+    names = [f"python3.{minor}" for minor in (14, 15)]
     more = os.environ.get("KCM_LITE_PYTHONS", "").split(os.pathsep)
     found = [path for name in [*names, *more] if name and (path := shutil.which(name))]
     works = [

@@ -464,7 +464,7 @@ def test_the_reference_shows_only_documented_names_with_their_inherited_methods(
 def test_a_struct_is_shown_by_its_fields_whatever_they_are_annotated_with() -> None:
     class Thing(msgspec.Struct, kw_only=True):
         name: str
-        kind: "no_such_name"  # type: ignore[name-defined]  # noqa: F821
+        kind: no_such_name  # type: ignore[name-defined]  # noqa: F821
         size: int = 3
         labels: dict[str, str] = msgspec.field(default_factory=dict)
         last: str

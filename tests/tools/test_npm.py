@@ -105,7 +105,6 @@ def test_another_file_than_the_pinned_one_is_refused(registry: Registry, tmp_pat
     assert list((tmp_path / ".npm").iterdir()) == []
 
 
-@pytest.mark.skipif(not hasattr(tarfile, "data_filter"), reason="requires Python 3.11.4")
 def test_a_package_stays_in_its_folder(registry: Registry, tmp_path: Path) -> None:
     package = registry.publish("small", **{"../../outside.js": "let a"})
     with pytest.raises(tarfile.FilterError):

@@ -13,7 +13,7 @@ from tools import install, pins
 
 
 def pinned(*files, **machine):
-    machine.setdefault("python_version", "3.11")
+    machine.setdefault("python_version", "3.14")
     lines = (line for file in files for line in (ROOT / file).read_text("utf-8").splitlines())
     found = (line.partition("#")[0].strip() for line in lines if not line.startswith(("#", "-")))
     used = [
@@ -37,7 +37,6 @@ def test_only_an_intel_mac_gets_the_older_versions():
 def test_python_3_15_gets_the_same_pins_except_those_without_a_wheel():
     files = "requirements.txt", "requirements-dev.txt"
     usual, new = pinned(*files), pinned(*files, python_version="3.15")
-    assert pinned(*files, python_version="3.14") == usual
     del usual["cel-expr-python"]
     assert new == usual | {"google-re2": "google-re2", "numpy": "numpy"}
 
@@ -118,6 +117,6 @@ def test_an_added_package_reaches_binder_and_survives_an_update(tmp_path, monkey
     monkeypatch.setattr(pin_plotly, "newest_pair", lambda pin: ("1", pin))
     with monkeypatch.context() as patch:
         patch.setattr(sys, "platform", "linux")
-        patch.setattr(sys, "version_info", (3, 11, 0))
+        patch.setattr(sys, "version_info", (3, 14, 0))
         pins.update()
     assert all("charts" in pins.listed_in(name) for name in pins.FILES[:2])

@@ -10,7 +10,7 @@ from kcm_lite.notebook.downloads import project, wheel
 from kcm_lite.workbook import pythons
 from tests.support.tools import ROOT
 
-SITE = "{}.{}".format(*pythons.SITE_PYTHON)
+SITE = "{}.{}".format(*pythons.OLDEST_PYTHON)
 
 
 def test_the_site_has_that_python():
@@ -25,8 +25,9 @@ def test_the_site_has_that_python():
         (ROOT / "binder/runtime.txt", r"^python-([\d.]+)$"),
         (project.TEMPLATE / "Dockerfile.txt", r"^FROM python:([\d.]+)"),
         (ROOT / ".ci/run", r'python([\d.]+)/bin/python" -m venv "\$scratch/binder"'),
+        (ROOT / ".python-version", r"^(.+)$"),
     ],
-    ids=["Binder", "Dockerfile", "CI"],
+    ids=["Binder", "Dockerfile", "CI", "clone"],
 )
 def test_it_has_the_python_of_the_site(path, pattern):
     assert re.findall(pattern, path.read_text(), re.MULTILINE) == [SITE]
@@ -39,3 +40,5 @@ def test_the_package_and_both_downloads_support_the_oldest_python():
     )
     assert f"Requires-Python: {oldest}\n" in wheel.METADATA
     assert f'requires-python = "{oldest}"' in (project.TEMPLATE / "pyproject.toml.txt").read_text()
+    source = project.TEMPLATE.with_name("downloads") / "source_template/pyproject.toml.txt"
+    assert f'requires-python = "{oldest}"' in source.read_text()

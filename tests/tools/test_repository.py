@@ -134,7 +134,7 @@ def test_binder_installs_what_the_notebooks_need_with_the_same_pins_as_the_book(
     assert binder.items() <= book.items()
     own = listed_in(OWN_LIST)  # these can have extras, or be resolved on another system
     assert own.keys() <= binder.keys(), "run: make pins ADD=NAME"
-    if (sys.platform, sys.version_info[:2]) == ("linux", (3, 11)) and not own:  # as in make pins
+    if (sys.platform, sys.version_info[:2]) == ("linux", (3, 14)) and not own:  # as in make pins
         assert binder.keys() == needed, "to add a package, run: make pins ADD=NAME"
 
 
@@ -143,6 +143,7 @@ def test_make_accepts_the_python_versions_of_the_package(minor, monkeypatch):
     script = str(ROOT / "tools/check_python.py")
     with monkeypatch.context() as patch:
         patch.setattr(sys, "version_info", (3, minor, 1))
+        patch.setattr(sys, "argv", [script])
         if f"3.{minor}" in SpecifierSet(PROJECT["requires-python"]):
             runpy.run_path(script)
         else:

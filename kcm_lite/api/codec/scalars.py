@@ -126,7 +126,7 @@ def parse_time(raw: Any) -> datetime:
         if not _TIMESTAMP.fullmatch(raw):
             raise ValueError(raw)
         return datetime.fromisoformat(raw.upper()).astimezone(UTC)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         problem = f"expected a timestamp such as 2026-01-01T00:00:00Z, got {quote(raw)}"
         raise DecodeError(problem, expected="Time", value=raw) from None
 

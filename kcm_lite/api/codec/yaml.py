@@ -235,7 +235,7 @@ def _load_json(part: Part) -> list[_Value]:
         start = match.start(1)
         try:
             raw, at = decoder.raw_decode(text, start)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             return []  # fall back to the YAML parser, which reports line numbers
         line = text.count("\n", 0, start) + 1
         try:

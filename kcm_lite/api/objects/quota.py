@@ -264,7 +264,7 @@ def _allocated(claim: PersistentVolumeClaim) -> Quantity:
     """Return a PVC's allocated storage. The field is not validated, so bad values count as 0."""
     try:
         return parse_quantity(str(claim.status.extra["allocatedResources"]["storage"]))
-    except (KeyError, TypeError, ValueError):
+    except KeyError, TypeError, ValueError:
         return Quantity(0)
 
 

@@ -154,5 +154,5 @@ def selector_with_own_labels(
             expressions = (*selector.match_expressions, *added)
             selector = replace(selector, match_expressions=expressions)
         return label_selector_as_selector(selector)
-    except (DecodeError, SelectorError):  # an invalid selector matches nothing
+    except DecodeError, SelectorError:  # an invalid selector matches nothing
         return NOTHING

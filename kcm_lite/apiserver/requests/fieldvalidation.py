@@ -98,7 +98,7 @@ def preview(old: Object, patch_type: str, body: Any) -> Mapping[str, Any] | None
     """Return the result of a patch, or None if it has none; the server then reports why."""
     try:
         result = PATCHES[patch_type](wire_form(old), body, type_of(old.API_VERSION, old.KIND))
-    except (ValueError, StatusError):
+    except ValueError, StatusError:
         return None
     return result if isinstance(result, Mapping) else None
 

@@ -147,7 +147,7 @@ def decode_continue(token: str) -> tuple[int, str]:
     try:
         found = json.loads(raw)
         return int(found["rv"]), str(found["start"]).rstrip("\0")
-    except (ValueError, KeyError, TypeError, OverflowError, RecursionError):
+    except ValueError, KeyError, TypeError, OverflowError, RecursionError:
         first = f"\\x{raw[0]:02x}" if raw and raw[0] >= 0x80 else chr(raw[0]) if raw else ""
         text = f"{problem}invalid character '{first}' looking for beginning of value"
         raise BadRequest(text) from None

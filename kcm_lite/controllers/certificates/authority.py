@@ -69,7 +69,7 @@ def parse_authority(certificate_pem: bytes, key_pem: bytes) -> Authority:
         raise ValueError("tls: failed to find any PEM data in key input")
     try:
         key = serialization.load_der_private_key(keys[0], None)
-    except (ValueError, TypeError, UnsupportedAlgorithm):
+    except ValueError, TypeError, UnsupportedAlgorithm:
         key = None
     if not isinstance(key, Key):
         raise ValueError("tls: failed to parse private key")
@@ -184,5 +184,5 @@ def _sign(builder: x509.CertificateBuilder, key: Key) -> x509.Certificate:
     digest = hashes.SHA512() if bits > 384 else hashes.SHA384() if bits > 256 else hashes.SHA256()
     try:  # so that the same seed produces the same certificate
         return builder.sign(key, digest, ecdsa_deterministic=True)
-    except (TypeError, UnsupportedAlgorithm):  # older library versions use a random nonce
+    except TypeError, UnsupportedAlgorithm:  # older library versions use a random nonce
         return builder.sign(key, digest)

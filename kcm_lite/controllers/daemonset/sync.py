@@ -241,7 +241,7 @@ async def update_status(
             try:
                 stored = await dsc.client.update_status(replace(live, status=new))
                 break
-            except (StatusError, OSError):
+            except StatusError, OSError:
                 if attempt == STATUS_UPDATE_RETRIES:
                     raise
                 live = await dsc.client.get(DaemonSet, ds.metadata.namespace, ds.metadata.name)

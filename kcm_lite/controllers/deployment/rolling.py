@@ -75,7 +75,7 @@ async def reconcile_old_replica_sets(
         for i, replicas, why in scale_down_steps(view.d, old, new):
             old[i] = await scale_replica_set(dc, view.d, old[i], replicas, why)
             scaled = True
-    except (StatusError, OSError, ValueError):
+    except StatusError, OSError, ValueError:
         return False  # upstream also ignores the error: the next ReplicaSet event retries
     return scaled
 

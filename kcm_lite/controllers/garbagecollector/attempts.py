@@ -170,7 +170,7 @@ async def attempt_to_delete(gc: GarbageCollector, node: Node) -> None:
         process_delete(gc.graph, node.identity, virtual=True)
     except NamespacedOwner:  # a cluster-scoped object cannot have one, so no retry would help
         pass
-    except (RestMappingError, NotServed):
+    except RestMappingError, NotServed:
         await gc.kinds.refresh(max_age=1.0)  # the server's kinds may have changed
         raise
     else:

@@ -85,7 +85,7 @@ async def sync_node(ra: RangeAllocator, name: str) -> None:
             return
         except NotFound:
             return
-        except (StatusError, OSError):
+        except StatusError, OSError:
             if attempt == ATTEMPTS:
                 _report(ra, node, "CIDRAssignmentFailed")
                 raise

@@ -82,7 +82,7 @@ async def update_node(
     first_check = node.metadata.name not in nc.health
     try:
         observed = await _observed(nc, node)
-    except (StatusError, OSError, UnconfirmedLeaseError):
+    except StatusError, OSError, UnconfirmedLeaseError:
         nc.ticks.wake()  # skipped this time: no pods are evicted
         return
     node, before, now = observed
@@ -109,7 +109,7 @@ async def _observed(nc: NodeLifecycleController, node: Node) -> Observed:
     for _ in range(TRIES):
         try:
             return await try_update_node_health(nc, node)
-        except (StatusError, OSError):
+        except StatusError, OSError:
             node = await nc.client.get(Node, "", node.metadata.name)
             await nc.clock.sleep(PAUSE)
     raise TimeoutError(f"the status of node {node.metadata.name} cannot be written")
@@ -125,7 +125,7 @@ async def process_taint_based_eviction(
     if ready.status == "True":
         try:
             await mark_node_as_reachable(nc, node)
-        except (StatusError, OSError):
+        except StatusError, OSError:
             nc.ticks.wake()
         return
     pair = NOT_READY_TAINT, UNREACHABLE_TAINT
@@ -155,7 +155,7 @@ async def mark_pods_not_ready(nc: NodeLifecycleController, pods: list[Pod]) -> b
             await nc.client.update_status(replace(pod, status=status))
         except NotFound:
             continue
-        except (StatusError, OSError):
+        except StatusError, OSError:
             done = False
         nc.recorder.event(pod, "Warning", "NodeNotReady", "Node is not ready")
     return done

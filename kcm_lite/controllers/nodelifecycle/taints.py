@@ -143,7 +143,7 @@ async def swapped(
     """Add and remove taints on a node, and return whether the requests succeeded."""
     try:
         await swap_taints(nc, node, add, remove)
-    except (StatusError, OSError):
+    except StatusError, OSError:
         return False
     return True
 

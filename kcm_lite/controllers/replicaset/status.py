@@ -98,7 +98,7 @@ async def update_replica_set_status(
     for attempt in range(STATUS_UPDATE_RETRIES + 1):
         try:
             return await rsc.client.update_status(replace(current, status=status))
-        except (StatusError, OSError):
+        except StatusError, OSError:
             if attempt == STATUS_UPDATE_RETRIES:
                 raise
             current = await rsc.client.get(rsc.kind.type, rs.metadata.namespace, rs.metadata.name)

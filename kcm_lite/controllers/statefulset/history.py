@@ -86,7 +86,7 @@ def _same_after_defaults(revision: ControllerRevision, sts: StatefulSet) -> bool
     """
     try:
         template = template_of(revision.data)
-    except (KeyError, TypeError, DecodeError):
+    except KeyError, TypeError, DecodeError:
         return False  # the server accepts any object as data
     return template_data(default_pod_template(template)) == template_data(sts.spec.template)
 

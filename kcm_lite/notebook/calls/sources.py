@@ -32,7 +32,7 @@ class Source:
         try:
             self.text = textwrap.dedent(inspect.getsource(code))
             self._statements = list(_statements(ast.parse(self.text).body[0]))
-        except (OSError, SyntaxError):
+        except OSError, SyntaxError:
             self.text = "# The source code is not available here."
             self._statements = []
 

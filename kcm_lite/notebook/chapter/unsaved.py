@@ -133,7 +133,7 @@ def as_run(notebook: Notebook, page: Page | None, with_plain: bool = False) -> A
     for path in paths:
         try:
             edits = _read(path)
-        except (OSError, msgspec.DecodeError):
+        except OSError, msgspec.DecodeError:
             problem = f"An edit has run in {name}, but its kernel could not pass it on."
             affects_package = True
             continue
@@ -213,8 +213,7 @@ def _own_record(page: Page, kind: str = "") -> Path:
 
 def _records_of(chapter: int, notebook: Path, with_plain: bool = False) -> list[Path]:
     records = records_folder(notebook)
-    # Before Python 3.14, Path.is_dir raises if a link leads into an unreadable folder.
-    if os.environ.get(SAVED_ONLY) or not os.path.isdir(records):
+    if os.environ.get(SAVED_ONLY) or not records.is_dir():
         return []
     pattern = f"{_prefix(chapter, notebook)}.*.*"
     paths = sorted(records.glob(pattern))

@@ -279,7 +279,7 @@ def _committed_cells() -> list[Cell]:
     command = ["git", "-C", str(editions.FOLDER), "show", f"HEAD:./{editions.CURRENT.name}"]
     try:
         content = subprocess.run(command, capture_output=True, check=True).stdout
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return list(editions.current().cells)
     return list(editions.decode(content).cells)
 

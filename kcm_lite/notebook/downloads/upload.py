@@ -18,7 +18,7 @@ from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.downloads import download
 from kcm_lite.util.files import write_file
 from kcm_lite.viz.jupyter import current_shell
-from kcm_lite.workbook import images, loading, pythons, transfer
+from kcm_lite.workbook import images, loading, transfer
 from kcm_lite.workbook.cells import CHAPTERS, FOLDER, Cell
 from kcm_lite.workbook.recognition import missing_lines, recognize
 from kcm_lite.workbook.saves import saved_content
@@ -99,8 +99,6 @@ def load(work: SavedWork, folder: Folder) -> str:
         return "\n".join([*lines, f"Nothing has changed, because {folder.path} has every edit."])
     if copies:
         lines.append(f"The replaced files have a copy in {copies}")
-    if note := pythons.note_for_work():
-        lines.append(note)
     return "\n".join([*lines, RELOAD])
 
 

@@ -26,7 +26,7 @@ Summary: A small Kubernetes controller manager, built from the chapters of kcm-l
 License-Expression: Apache-2.0
 License-File: LICENSE
 License-File: NOTICE
-Requires-Python: >=3.11
+Requires-Python: >=3.14
 Requires-Dist: aiohttp>=3.12
 Requires-Dist: PyYAML>=6
 """

@@ -87,7 +87,7 @@ def _would_lose_work(old: Path, new: Path) -> bool:
             return False
         before = transfer.read_work(old).readings()
         after = {reading.chapter: reading for reading in transfer.read_work(new).readings()}
-    except (OSError, WorkError):
+    except OSError, WorkError:
         return True
     if not _files_with_work(old) <= _files_with_work(new):
         return True

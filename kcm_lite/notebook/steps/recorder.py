@@ -203,7 +203,7 @@ class Recorder:
                 expecting=parts.expecting(cached or {}, self._view.stored),
                 bucket=parts.bucket(),
             )
-        except (TypeError, KeyError, AttributeError, ValueError):  # a part has other contents
+        except TypeError, KeyError, AttributeError, ValueError:  # a part has other contents
             return self._view
 
     def _catch_up(self) -> None:

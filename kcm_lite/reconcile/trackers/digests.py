@@ -1,7 +1,7 @@
 """Decide whether an edit changes code, or only comments, docstrings and formatting.
 
-The trackers and the book's cache share this rule. It reads the syntax tree, because the tokens of
-an f-string depend on the Python version. So does the result of ``ast.dump``.
+The trackers and the book's cache share this rule. It reads the syntax tree itself, because the
+result of ``ast.dump`` depends on the Python version.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ def code_digest(source: bytes) -> str:
     """Return a digest of the code alone, or of the whole source if it has a syntax error."""
     try:
         return file_digest(canonical(ast.parse(source)).encode())
-    except (SyntaxError, ValueError):  # Python 3.11 raises ValueError for a null byte
+    except SyntaxError:
         return file_digest(source)
 
 

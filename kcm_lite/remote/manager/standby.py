@@ -78,7 +78,7 @@ async def find_conflict(
         await clock.sleep(POLL_SECONDS)
         try:
             latest = await read_lease(client, election)
-        except (StatusError, OSError):
+        except StatusError, OSError:
             continue  # a Lease that we cannot read may still be renewed
         observed = clock.time()
         if latest.renew_time != spec.renew_time:

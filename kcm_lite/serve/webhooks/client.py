@@ -92,7 +92,7 @@ def _tls_context(ca_bundle: str, server_name: str) -> ssl.SSLContext:
             context.load_verify_locations(cadata=b64decode(ca_bundle).decode("ascii", "ignore"))
         else:
             context.load_default_certs()
-    except (ssl.SSLError, ValueError):
+    except ssl.SSLError, ValueError:
         problem = "unable to load root certificates: unable to parse bytes as PEM block"
         raise CallError(problem) from None
     return context

@@ -129,5 +129,5 @@ def _check_burst(burst: object, qps: object, problems: list[Problem]) -> None:
 def _passes(rule: _Rule, value: object) -> bool:
     try:
         return bool(rule.test(value))
-    except (AttributeError, TypeError, ValueError):
+    except AttributeError, TypeError, ValueError:
         return False

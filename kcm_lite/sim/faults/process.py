@@ -192,7 +192,7 @@ class ProcessTransport:
         self.pending[number] = request
         try:
             response = await self.base.call(request)
-        except (StatusError, OSError):
+        except StatusError, OSError:
             if process.hindered:
                 await process.reach_network()
             raise

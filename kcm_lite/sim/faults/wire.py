@@ -28,7 +28,6 @@ from kcm_lite.apiserver.transport import (
     hand_over,
     settle,
 )
-from kcm_lite.eventloop import Loop
 
 READS = frozenset({"get", "list"})
 UNCOUNTED: frozenset[type[Object]] = frozenset({Event, Lease, ServiceAccount})
@@ -113,9 +112,7 @@ class FaultyWire(InMemoryTransport):
         Args:
             answer: A handler to use instead of the API server.
         """
-        clock = self.clock  # get_running_loop() costs a system call before Python 3.12
-        loop = clock if isinstance(clock, Loop) and clock.is_running() else get_running_loop()
-        reply: Future[Any] = Future(loop=loop)
+        reply: Future[Any] = get_running_loop().create_future()
         half = self.latency.call / 2
         for rule in self.call_times:
             if (seconds := rule(request)) is not None:

@@ -16,5 +16,5 @@ def amount_of(value: Any) -> float | None:
         return None
     try:
         return parse_quantity(value).nanos / 10**9
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None

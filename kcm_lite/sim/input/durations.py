@@ -62,7 +62,7 @@ def moment(value: object, path: str, problems: list[Problem]) -> datetime | None
     try:
         found = datetime.fromisoformat(str(value))
         found = found.replace(tzinfo=UTC) if found.tzinfo is None else found.astimezone(UTC)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         found = None
     if found is None or not 1970 <= found.year < 2200:
         want = "a time from 1970 to 2199, such as 2026-03-29T00:30:00Z"

@@ -307,7 +307,7 @@ class Kubelets:
                 return
         try:
             TRANSITIONS[kind](self, state, due)
-        except (NotFound, Conflict):
+        except NotFound, Conflict:
             return  # another client changed the pod, and a watch event will follow
 
     def fall_silent(self, node: str, last: float | None = None) -> None:

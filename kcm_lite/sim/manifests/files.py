@@ -145,7 +145,7 @@ def is_report(path: Path) -> bool:
             if start == _HTML_START:
                 return _HTML_END.search(file.read()) is not None
             return start.startswith(b"{") and json.loads(start + file.read()).keys() >= _JSON_KEYS
-    except (OSError, ValueError, RecursionError):
+    except OSError, ValueError, RecursionError:
         return False
 
 

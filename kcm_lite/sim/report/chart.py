@@ -28,7 +28,7 @@ def encodable(encoding: str) -> bool:
     """Return whether an encoding supports the plot's Unicode characters."""
     try:
         (BLOCKS + "╌×").encode(encoding)
-    except (LookupError, UnicodeEncodeError):
+    except LookupError, UnicodeEncodeError:
         return False
     return True
 

@@ -56,7 +56,7 @@ def as_sent(request: str, body: object) -> bytes:
         return json.dumps(body, ensure_ascii=False).encode()
     except RecursionError:
         problem = ValueError, TOO_DEEP
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         if (found := next(_problems(body, "", ()), None)) is None:
             raise
         problem = found

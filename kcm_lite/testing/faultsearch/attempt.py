@@ -159,7 +159,7 @@ class Attempt:
         is_error_pending = self._fault.kind == "error" and not wire.failed_call
         try:
             player.begin(step)
-        except (RunFailed, NeedsWebhook):
+        except RunFailed, NeedsWebhook:
             raise
         except Exception as error:
             if step is None or _is_from_a_controller(error):

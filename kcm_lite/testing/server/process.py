@@ -101,7 +101,7 @@ class ServerProcess(subprocess.Popen[str]):
         """
         try:
             yield
-        except (OSError, HTTPException):
+        except OSError, HTTPException:
             with suppress(subprocess.TimeoutExpired):
                 self.wait(_EXIT_SECONDS)
             self.raise_if_died()

@@ -250,5 +250,5 @@ def _last_applied(workload: Object) -> object:
     """Return the manifest that kubectl last applied, or None."""
     try:
         return json.loads(workload.metadata.annotations[LAST_APPLIED])
-    except (KeyError, ValueError):  # an export can lack the annotation, or have an invalid one
+    except KeyError, ValueError:  # an export can lack the annotation, or have an invalid one
         return None

@@ -130,7 +130,7 @@ def _parse_action(text: str) -> dict[str, Any]:
         (document,) = load_documents(f"{{do: {text}}}", "--do")
         if isinstance(document.raw.get("do"), str):
             return {**document.raw}
-    except (ManifestError, ValueError):
+    except ManifestError, ValueError:
         pass  # reported below
     want = 'an action followed by its keys, e.g. "undo, at: 60"'
     raise BadInput([Problem("--do", f"got {show(text)}, want {want}")])

@@ -133,7 +133,7 @@ def _answer(read: int, child: int) -> Ending:
         with open(read, "rb") as pipe:
             ending: Ending = pickle.load(pipe)
             return ending
-    except (EOFError, pickle.UnpicklingError):
+    except EOFError, pickle.UnpicklingError:
         return Ending(NOWHERE, NOWHERE, error="the run's process ended without an answer")
     finally:
         os.waitpid(child, 0)

@@ -99,7 +99,7 @@ def test_a_release_survives_its_own_late_renewal_but_not_a_takeover(sandbox, suc
 
 
 def test_a_cancellation_at_the_end_of_a_renewal_is_not_lost(sandbox):
-    """`asyncio.wait_for` loses it in Python 3.11, so the manager would ignore SIGTERM."""
+    """Otherwise, the manager would ignore SIGTERM."""
 
     async def story(connection):
         async def finish_and_cancel():

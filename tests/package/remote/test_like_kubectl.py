@@ -113,7 +113,7 @@ async def send(path):
     try:
         async with HttpTransport(read_access(path)) as transport:
             return await transport.ask(Call("GET", "/echo", {}))
-    except (BadKubeconfig, OSError):
+    except BadKubeconfig, OSError:
         return None
 
 

@@ -24,7 +24,7 @@ PEM = serialization.Encoding.PEM
 
 @pytest.fixture(autouse=True)
 def strict_by_default(monkeypatch):
-    """Verify strictly, as Python does from 3.13 on."""
+    """Verify strictly, as Python does by default."""
     create = ssl.create_default_context
 
     def strict(**arguments):

@@ -45,7 +45,7 @@ def by_library(check, raw, caplog):
         warnings.simplefilter("always", SimulationWarning)
         try:
             check(cluster)
-        except (AssertionError, WaitError):
+        except AssertionError, WaitError:
             return "fail"
     return "note" if caplog.messages or caught else "pass"
 

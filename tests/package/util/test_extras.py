@@ -74,7 +74,7 @@ def test_the_hint_says_if_the_cel_extra_would_not_install_its_library(minor, mon
     with monkeypatch.context() as patch:
         patch.setattr(sys, "version_info", (3, minor, 0))
         hint = install_hint("cel")
-    assert ("3.14 or earlier" in hint) != library.marker.evaluate({"python_version": f"3.{minor}"})
+    assert ("with Python 3.14" in hint) != library.marker.evaluate({"python_version": f"3.{minor}"})
 
 
 def test_a_local_repository_has_a_host_because_pip_23_needs_one(hint_for, tmp_path):

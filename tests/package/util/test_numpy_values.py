@@ -297,7 +297,7 @@ def fault_calls():
 def numeric_arguments(function):
     try:
         parameters = inspect.signature(function).parameters.values()
-    except (TypeError, ValueError):  # such as an exception without its own constructor
+    except TypeError, ValueError:  # such as an exception without its own constructor
         return []
     typed = {p.name: str(p.annotation) for p in parameters if not p.name.startswith("_")}
     number = re.compile(r"\b(int|float|Duration|Times|Series|Marks)\b")

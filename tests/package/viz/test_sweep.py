@@ -76,7 +76,7 @@ def test_results_come_in_grid_order_whatever_ends_first(pool: Executor) -> None:
 
 @pytest.mark.parametrize("method", METHODS)
 def test_works_however_processes_are_started(method: str) -> None:
-    if method == "fork" and sys.version_info >= (3, 12) and threading.active_count() > 1:
+    if method == "fork" and threading.active_count() > 1:
         pytest.skip("Python warns of fork beside threads")
     with ProcessPoolExecutor(2, multiprocessing.get_context(method)) as executor:
         frame = sweep(both, {"a": range(6)}, executor)

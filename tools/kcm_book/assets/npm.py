@@ -64,8 +64,6 @@ def fetch(package: Package, build: Path) -> Path | None:
                 f"expected {package.integrity}, got sha512-{digest}"
             )
         with tarfile.open(packed) as archive:
-            # Python before 3.11.4, as in Debian 12, has no filters and relies on the hash alone.
-            archive.extraction_filter = getattr(tarfile, "data_filter", None)
             archive.extractall(scratch)
         (Path(scratch) / "package").rename(folder)  # whole or not at all
     return folder

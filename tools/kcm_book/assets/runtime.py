@@ -10,7 +10,8 @@ another Python, also change these, or ``tests/tools/test_python_version.py`` fai
 - ``.ci/run``, which stands in for Binder with that Python
 - ``binder/runtime.txt``
 - ``kcm_lite/notebook/template/Dockerfile.txt``
-- ``SITE_PYTHON`` in ``kcm_lite/workbook/pythons.py``
+- ``OLDEST_PYTHON`` in ``kcm_lite/workbook/pythons.py``, because work from the site must run on it
+- ``.python-version``, and the Python that the package and the downloads require
 
 After any upgrade of Pyodide, check the copied licenses that ``licenses.py`` describes.
 """

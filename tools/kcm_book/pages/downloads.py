@@ -36,7 +36,7 @@ def why_outdated(document: Path, root: Path) -> str | None:
     """Return why a document may differ from the book in ``root``, or ``None`` if it is current."""
     try:
         recorded = json.loads(record_of(document).read_bytes())
-    except (FileNotFoundError, ValueError):
+    except FileNotFoundError, ValueError:
         return "its sources were not recorded"
     current = digests(root, recorded)
     changed = [name for name in recorded if current.get(name) != recorded[name]]

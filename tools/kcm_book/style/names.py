@@ -22,7 +22,7 @@ def check(book: Book) -> Iterator[str]:
                 yield f"{TABLE}: kcm_lite has no {path}; update the row for {row.full_name}"
         try:
             go_names.place(row)
-        except (ValueError, OSError):
+        except ValueError, OSError:
             yield f"{TABLE}: there is no section {row.page}; update the row for {row.full_name}"
 
 
@@ -34,7 +34,7 @@ def resolve(path: str) -> Any:
         found: Any = reduce(
             getattr, outer.split("."), importlib.import_module(f"kcm_lite.{module}")
         )
-    except (ImportError, AttributeError):
+    except ImportError, AttributeError:
         return None
     if local and local not in [getattr(each, "co_name", "") for each in found.__code__.co_consts]:
         return None

@@ -87,7 +87,7 @@ def evaluate_conditions(
                 return Conditions(False)
         except EvaluationError as error:
             errors.append(f"expression '{source}' resulted in error: {error}")
-        except (CompileError, Unsupported):  # for example, it uses the authorizer
+        except CompileError, Unsupported:  # for example, it uses the authorizer
             unsupported = f"it cannot evaluate the match condition {quote(source)}"
     return Conditions(True, errors, unsupported)
 

@@ -70,7 +70,7 @@ class Rule:
             program = self.compile("messageExpression")
             program.check_cost([value])
             text = program.evaluate(variables)
-        except (CompileError, EvaluationError, Unsupported):
+        except CompileError, EvaluationError, Unsupported:
             return fallback
         text = text.strip() if isinstance(text, str) else ""
         usable = "\n" not in text and 0 < len(text.encode()) <= _MAX_MESSAGE_BYTES

@@ -168,7 +168,7 @@ def _usable_size(volume: OpenObject) -> str:
     """Return a volume's size, or its earlier size if its file system has not been expanded yet."""
     try:
         return str(parse_quantity(volume.metadata.annotations[storage.PRE_RESIZE_CAPACITY]))
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         return str(storage.capacity_of(volume))
 
 

@@ -148,7 +148,7 @@ def _kind(value: object) -> str:
 def _fits(actual: Any, wrong: Any) -> bool:
     try:
         return bool(wrong(actual)) if callable(wrong) else _same(actual, wrong)
-    except (LookupError, TypeError):  # the result does not have the expected structure
+    except LookupError, TypeError:  # the result does not have the expected structure
         return False
 
 
@@ -163,5 +163,5 @@ def _describe(value: Any, show: Callable[[Any], str]) -> str:
         return f"raises {value!r:.200}"
     try:
         return show(round(value, 7) if isinstance(value, float) else value)[:400]
-    except (LookupError, TypeError):  # the result does not have the expected structure
+    except LookupError, TypeError:  # the result does not have the expected structure
         return f"{value!r:.200}"

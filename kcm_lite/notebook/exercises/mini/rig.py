@@ -55,7 +55,7 @@ def in_virtual_time(
         with new_sandbox(controllers=[], nodes=0) as sandbox:
             try:
                 sandbox.call(lambda connection: asyncio.wait_for(story(connection, function), 1e5))
-            except (RunLimit, TimeoutError):
+            except RunLimit, TimeoutError:
                 raise Mistake(
                     "your function does not return. Check its loops and delays."
                 ) from None
@@ -90,7 +90,7 @@ def trying(case: str) -> Iterator[None]:
     """Name the case if the reader's code fails in a block."""
     try:
         yield
-    except (NotImplementedError, RunLimit):
+    except NotImplementedError, RunLimit:
         raise
     except Mistake as mistake:
         raise Mistake(f"{mistake}\n{case}") from None

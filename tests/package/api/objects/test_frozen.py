@@ -69,7 +69,7 @@ def test_every_way_to_change_a_dict_or_a_list_is_refused() -> None:
                 trial = copy.copy(plain)
                 try:
                     method(trial, *args)
-                except (TypeError, LookupError, ValueError):
+                except TypeError, LookupError, ValueError:
                     continue
                 if trial != plain:
                     changing.add(name)

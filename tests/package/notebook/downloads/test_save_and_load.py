@@ -8,7 +8,7 @@ import nbformat
 import pytest
 
 from kcm_lite.notebook import download_work, load_work
-from kcm_lite.workbook import pythons, transfer
+from kcm_lite.workbook import transfer
 from kcm_lite.workbook.cells import CellError, read_cells, stamp_of
 from kcm_lite.workbook.edits import lost_edits, with_drafts
 from kcm_lite.workbook.modules import assemble
@@ -60,14 +60,6 @@ def test_loading_writes_only_chapters_and_their_images(folder, tmp_path, capsys)
     images = {f"notebooks/{path}" for path in book_images()}
     assert set(contents(tmp_path)) - images == {"work.zip", "notebooks/4_job.ipynb", copy}
     assert "Skipped my work/Untitled.ipynb" in capsys.readouterr().out
-
-
-@pytest.mark.parametrize(("site", "count"), [((3, 99), 1), ((3, 11), 0)])
-def test_loading_names_an_older_python_once(site, count, folder, tmp_path, monkeypatch, capsys):
-    monkeypatch.setattr(pythons, "SITE_PYTHON", site)
-    files = {"4_job.ipynb": chapter(4, "job-scratch"), "1.ipynb": chapter(1, "informer")}
-    load_work(zipped(tmp_path / "work.zip", files))
-    assert capsys.readouterr().out.count("may need their Python") == count
 
 
 def test_only_the_files_that_are_read_count_toward_the_limit(tmp_path, monkeypatch):

@@ -19,8 +19,7 @@ from kcm_lite.notebook.grading.process import grade_in_process
 from kcm_lite.notebook.guard import watchdog
 from kcm_lite.notebook.package import loading
 from kcm_lite.notebook.rules import catalog
-from kcm_lite.workbook import pythons
-from kcm_lite.workbook.cells import FOLDER, NOTEBOOKS, read_cells
+from kcm_lite.workbook.cells import NOTEBOOKS, read_cells
 from kcm_lite.workbook.edits import header
 from tests.support.blanks import BLANKS, book_answer
 from tests.support.notebooks import read, solve_exercises
@@ -115,24 +114,6 @@ def test_a_class_gets_a_row_for_each_student_whatever_happens_to_the_others(tmp_
     assert cy["verdict"] == "not graded" and "not a complete ZIP" in cy["notes"]
     assert (di["blanks written"], di["rules passed"], di["notes"]) == ("0", "", "")
     assert (cy["chapter 3 create_pods"], di["chapter 3 create_pods"]) == ("", "not started")
-
-
-@pytest.mark.parametrize(
-    ("site", "status", "count"),
-    [((3, 99), "not yet", 1), ((3, 99), "passed", 0), ((3, 11), "not yet", 0)],
-)
-def test_an_older_python_is_named_once_if_something_fails(
-    site, status, count, tmp_path, monkeypatch, capsys
-):
-    monkeypatch.setattr(pythons, "SITE_PYTHON", site)
-    grade = Grade(blanks={"count_pods": status})
-    monkeypatch.setattr("kcm_lite.cli.checknotebooks.grade_in_process", lambda *_: grade)
-    for name in "ada", "bo":
-        (tmp_path / name).mkdir()
-        shutil.copy(FOLDER / "4_job.ipynb", tmp_path / name)
-    main(["check-notebooks", str(tmp_path), "--csv", "-"])
-    table, progress = capsys.readouterr()
-    assert progress.count("may need their Python") == count and "Python" not in table
 
 
 def test_each_answer_has_a_column_after_those_of_the_last_release():

@@ -6,7 +6,6 @@ import pytest
 
 from kcm_lite.notebook.grading import work
 from kcm_lite.notebook.package import loading
-from kcm_lite.workbook import pythons
 from kcm_lite.workbook.edits import log_notices, with_drafts
 from kcm_lite.workbook.workbook import Workbook
 from tests.support import small_chapters
@@ -97,23 +96,13 @@ def test_a_notebook_shares_a_global_variable(name, kernel, tmp_path):
 @pytest.mark.parametrize(
     "text", ["def broken(:", "from itertools import newer", "A: Missing = Missing", "A = int.newer"]
 )
-def test_an_error_says_nothing_about_versions(text, monkeypatch):
-    monkeypatch.setattr(pythons, "SITE_PYTHON", (3, 99))
+def test_an_error_names_its_cell(text):
     drafts = extended("new-pod", text)
     for error in run("new-pod", **drafts)["traceback"], load_error(drafts):
-        assert "cell new-pod>" in error and "Python" not in error
+        assert "cell new-pod>" in error
 
 
-@pytest.mark.parametrize("cell_id", ["better", "late"])
-def test_a_typo_in_the_running_cell_says_nothing_about_versions(cell_id, kernel, tmp_path):
-    editor = Editor(kernel, "JupyterLab", tmp_path, small_chapters.BOOK, 1)
-    editor.run_all()
-    output = editor.run(editor.edit(cell_id, "batch(", "batch(("))
-    assert "SyntaxError" in output and "Python" not in output
-
-
-def test_a_diagnosis_does_not_blame_python(monkeypatch):
-    monkeypatch.setattr(pythons, "SITE_PYTHON", (3, 99))
+def test_an_undefined_name_gets_its_import():
     error = load_error(extended("new-pod", "def mine():\n    return timestamp"))
     assert error.endswith("Add `from .objects import timestamp` to the cell.")
 

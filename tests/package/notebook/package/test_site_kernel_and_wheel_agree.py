@@ -41,7 +41,6 @@ IN_ITS_OWN_CELL = REGISTRATION.replace(
 )
 GUARDED = "def show():\n    try:\n        display\n    except NameError:\n        pass"
 HAS_TTL = "'ttl-after-finished' in options.CONTROLLERS"
-TOO_NEW = "(Syntax|Import|Name)Error"
 
 
 def answer(text):
@@ -57,7 +56,6 @@ class Case:
     expression: str = "None"
     value: str = "None"
     message: str = ""
-    needs_python: tuple = pythons.OLDEST_PYTHON
 
 
 CASES = {
@@ -170,19 +168,16 @@ CASES = {
         extended("new-pod", 'def name(pod):\n    return f"{pod["name"]}"'),
         expression="pods.name({'name': 'web'})",
         value="'web'",
-        needs_python=(3, 12),
     ),
     "a newer import": Case(
         extended("new-pod", "from itertools import batched"),
         expression="list(pods.batched('abc', 2))",
         value="[('a', 'b'), ('c',)]",
-        needs_python=(3, 12),
     ),
     "a forward reference": Case(
         extended("new-pod", BATCH),
         expression="pods.Batch.__name__",
         value="'Batch'",
-        needs_python=(3, 14),
     ),
 }
 
@@ -215,9 +210,8 @@ def test_edits_give_the_same_value_everywhere_or_a_message(case, kernel, tmp_pat
     wheel = run("closing-download", **case.drafts)
     project = run("closing-project", **case.drafts)
     messages = [printed(wheel), printed(project), load_in_kernel(kernel, tmp_path, case.drafts)]
-    expected = TOO_NEW if sys.version_info < case.needs_python else case.message
-    if expected:
-        assert all(re.search(expected, message) for message in messages), messages
+    if case.message:
+        assert all(re.search(case.message, message) for message in messages), messages
         return
     assert not re.search("Warning|Error|repeat", " ".join(messages)), messages
 

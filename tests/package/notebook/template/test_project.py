@@ -109,7 +109,7 @@ def test_the_operator_has_only_its_own_controller_and_lease(folder):
 
 
 def test_the_projects_code_is_clean(folder):
-    rules = "--select=E,F,W,B,UP,SIM", "--line-length=100", "--target-version=py311"
+    rules = "--select=E,F,W,B,UP,SIM", "--line-length=100", "--target-version=py314"
     command = [sys.executable, "-m", "ruff", "check", "--isolated", *rules, "my_manager", "tests"]
     subprocess.run(command, cwd=folder, check=True)
 

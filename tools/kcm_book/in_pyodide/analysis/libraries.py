@@ -38,7 +38,7 @@ def member(owner: Loaded, name: str) -> Loaded | None:
         if is_ours and name in dir(value):
             return Loaded(name, getattr(value, name))
         return Loaded(name, inspect.getattr_static(value, name))
-    except (AttributeError, ImportError, OSError):  # the browser lacks it, or cannot download it
+    except AttributeError, ImportError, OSError:  # the browser lacks it, or cannot download it
         return None
 
 
@@ -46,7 +46,7 @@ def signature(loaded: Loaded) -> str:
     """Return a name, with its parameters if it has any that Python knows."""
     try:
         found = inspect.signature(loaded.value)
-    except (TypeError, ValueError, NameError):
+    except TypeError, ValueError, NameError:
         return loaded.name
     parameters = [
         parameter.replace(annotation=parameter.empty)

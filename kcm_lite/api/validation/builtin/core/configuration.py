@@ -90,7 +90,7 @@ def _is_json_object(secret: Raw, key: str) -> bool:
     try:
         content = b64decode(secret["data"][key] or "") if text is None else text.encode()
         return isinstance(loads(content), dict | None)
-    except (KeyError, ValueError):
+    except KeyError, ValueError:
         return False
 
 
