@@ -10,7 +10,7 @@ import os
 import pytest
 
 try:
-    from hypothesis import HealthCheck, is_hypothesis_test, settings
+    from hypothesis import HealthCheck, given, is_hypothesis_test, settings, strategies
 except ModuleNotFoundError:  # requirements.txt has pytest, but not what the tests import
     raise SystemExit(
         "The tests need the development requirements. Run make test, or install them with:\n"
@@ -73,6 +73,8 @@ def pytest_report_teststatus(report):
 
 
 def pytest_collection_finish():
+    # Its first test looks for references to its random generator, and would miss the frozen ones.
+    given(strategies.none())(lambda value: None)()
     gc.freeze()  # later collections skip the modules and the test items
     if settings().derandomize:
         # Hypothesis also tries the constants in the modules that have been imported so far. Those

@@ -31,7 +31,7 @@ jobs:
     timeout-minutes: 60
     strategy:
       fail-fast: false
-      matrix: {stage: [lint, test, installs, slow, browser]} # browser includes book
+      matrix: {stage: [lint, test, newest, installs, slow, browser]} # browser includes book
     env:
       # In a called workflow, the event is the caller's.
       KCM_LITE_ALL_TRIALS: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '1' || '0' }}

@@ -11,7 +11,7 @@ jobs:
     timeout-minutes: 60
     strategy:
       fail-fast: false
-      matrix: {stage: [lint, test, installs, slow, browser]} # browser includes book
+      matrix: {stage: [lint, test, newest, installs, slow, browser]} # browser includes book
     steps:
       - uses: actions/checkout@v5
       - uses: mamba-org/setup-micromamba@v3

@@ -96,7 +96,7 @@ def read_gate(row: str) -> Gate:
 @cache
 def known_gates() -> Mapping[str, Gate]:
     """Return the gates by name, including some removed ones."""
-    rows = json.loads(files(__package__).joinpath("feature_gates.json").read_text("utf-8"))
+    rows = json.loads(files(__spec__.parent).joinpath("feature_gates.json").read_text("utf-8"))
     return {name: read_gate(row) for name, row in rows.items()}
 
 

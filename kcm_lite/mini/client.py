@@ -68,8 +68,7 @@ NAMESPACED = {
     "Job",
 }
 
-# The package's name with hyphens, unless it is part of another package
-USER_AGENT = "my-manager" if "." in __package__ else __package__.replace("_", "-")
+PACKAGE_NAME = __name__.rpartition(".")[0]
 
 
 class APIError(Exception):
@@ -238,3 +237,7 @@ def ignoring(reason: str) -> Iterator[None]:
     except APIError as error:
         if error.reason != reason:
             raise
+
+
+# The package's name with hyphens, unless it is part of another package
+USER_AGENT = "my-manager" if "." in PACKAGE_NAME else PACKAGE_NAME.replace("_", "-")

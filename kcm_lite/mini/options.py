@@ -3,7 +3,6 @@
 
 import argparse
 import re
-import sys
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
@@ -28,9 +27,7 @@ def new_parser(
     known: Mapping[str, Builder], lease: Object, defaults: Object
 ) -> argparse.ArgumentParser:
     """Declare the flags. A value in `defaults` replaces that flag's usual default."""
-    # argparse would call the program `__main__.py` in its messages.
-    command = f"python -m {__package__}" if "__main__" in sys.argv[0] else None
-    parser = argparse.ArgumentParser(command, allow_abbrev=False)
+    parser = argparse.ArgumentParser(allow_abbrev=False)
 
     path = defaults.get("--kubeconfig")
     note = "default: %(default)s" if path else "required outside a pod"

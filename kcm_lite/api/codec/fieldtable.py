@@ -102,7 +102,7 @@ class Field(NamedTuple):
 
 @cache
 def _table() -> Mapping[str, Mapping[str, str]]:
-    text = files(__package__).joinpath("fields.json").read_text("utf-8")
+    text = files(__spec__.parent).joinpath("fields.json").read_text("utf-8")
     table: Mapping[str, Mapping[str, str]] = json.loads(text)
     return table
 

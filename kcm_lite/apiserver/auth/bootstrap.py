@@ -28,7 +28,7 @@ def create_default_roles(server: APIServer, release: Release = CURRENT_RELEASE) 
 
     They are known to be valid, so they skip admission and validation, which would slow startup.
     """
-    recorded = json.loads(files(__package__).joinpath("default_roles.json").read_bytes())
+    recorded = json.loads(files(__spec__.parent).joinpath("default_roles.json").read_bytes())
     for name, (group, target, verbs) in RULES_SINCE_1_37.items() if release >= (1, 37) else ():
         rule = {"apiGroups": [group], "resources": [target], "verbs": verbs}
         recorded[f"ClusterRole//system:controller:{name}"]["rules"].append(rule)

@@ -62,7 +62,7 @@ def apply_cell(source: str) -> None:
         messages = SESSION.run_cell(source, caller.f_code.co_filename, caller.f_globals)
     except Exception as error:
         entry = error.__traceback__
-        while entry and entry.tb_frame.f_globals.get("__package__") == __package__:
+        while entry and entry.tb_frame.f_globals.get("__name__", "").startswith(__spec__.parent):
             entry = entry.tb_next
         error.__traceback__ = entry or error.__traceback__
         raise

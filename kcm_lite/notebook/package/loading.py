@@ -403,6 +403,12 @@ def _short_name(full_name: str) -> str:
 
 
 def _unload() -> dict[str, ModuleType]:
+    # To format the error of a missing module, Python 3.15 imports its parent, which will be gone.
+    error = sys.exception()
+    while error:
+        if isinstance(error, ModuleNotFoundError) and has_module(error.name or ""):
+            error.name = None
+        error = error.__context__
     modules = {key: sys.modules.pop(key) for key in list(sys.modules) if has_module(key)}
     if loader := _loader_of(modules.get(NAME)):
         loader.imported = modules

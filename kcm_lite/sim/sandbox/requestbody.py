@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from datetime import date
 from typing import Any, NamedTuple, NoReturn
 
-from kcm_lite.api.codec.yamlreader import TOO_DEEP
+from kcm_lite.api.codec.yamlreader import DEEPEST, TOO_DEEP
 from kcm_lite.api.errors import BadRequest
 
 _SCALARS = (str, int, float, type(None))
@@ -53,7 +53,10 @@ def as_sent(request: str, body: object) -> bytes:
     """
     problem: tuple[type[Exception], str]
     try:
-        return json.dumps(body, ensure_ascii=False).encode()
+        sent = json.dumps(body, ensure_ascii=False).encode()
+        if sent.count(b"{") + sent.count(b"[") <= DEEPEST or not _is_too_deep(body):
+            return sent
+        problem = ValueError, TOO_DEEP
     except RecursionError:
         problem = ValueError, TOO_DEEP
     except TypeError, ValueError:
@@ -78,6 +81,14 @@ def as_received(request: str, sent: bytes, *, is_yaml: bool) -> Any:
         raise BadRequest(f"{request}: the body is not valid JSON, because it contains {constant}")
 
     return json.loads(sent, parse_constant=str if is_yaml else reject)
+
+
+def _is_too_deep(value: object, depth: int = 0) -> bool:
+    """How deep `json` itself can go depends on the size of the stack, and is far past the limit."""
+    if not isinstance(value, dict | list | tuple):
+        return False
+    items = value.values() if isinstance(value, dict) else value
+    return depth >= DEEPEST or any(_is_too_deep(item, depth + 1) for item in items)
 
 
 def _fail(request: str, error: type[Exception], problem: str) -> NoReturn:

@@ -318,4 +318,4 @@ def test_without_aiohttp_the_help_works_and_the_extra_is_named(tmp_path, flags, 
     if status:
         assert re.fullmatch(r"error: aiohttp is not installed; .*remote extra.*\n", result.stderr)
     else:
-        assert result.stdout.startswith("usage: python -m mine")
+        assert re.match(r"usage: python\S* -m mine", result.stdout)

@@ -1,6 +1,5 @@
 """Flags become a config. The defaults are those of kube-controller-manager."""
 
-import sys
 
 import pytest
 
@@ -74,12 +73,10 @@ def test_an_unknown_log_level_is_rejected(capsys):
 
 
 def test_the_help_explains_each_flag_with_its_default(monkeypatch, capsys):
-    monkeypatch.setattr(sys, "argv", ["mini/__main__.py"])
     monkeypatch.setenv("COLUMNS", "200")
     with pytest.raises(SystemExit):
         new_config("--help")
     text = " ".join(capsys.readouterr().out.split())
-    assert text.startswith("usage: python -m kcm_lite.mini [")
     for line in (
         "--kubeconfig FILE the cluster to manage (required outside a pod)",
         f"--controllers VALUE the controllers to run (default: {','.join(CONTROLLERS)})",

@@ -57,7 +57,7 @@ def checks_for(api_version: str, kind: str) -> Checks:
     group = api_version.partition(".")[0]
     if not (module := group if group in _GROUPS else _CORE_MODULES.get(kind)):
         return Checks()
-    table: Mapping[str, Checks] = import_module(f"{__package__}.{module}").KINDS
+    table: Mapping[str, Checks] = import_module(f"{__spec__.parent}.{module}").KINDS
     return table.get(kind, Checks())
 
 

@@ -21,7 +21,7 @@ SETUP = [crd("Share", "shares", "Namespaced"), *NAMESPACES]
 def operator(reader):
     blocks = guides.blocks(project.TEMPLATE / "TOOLKIT.md.txt")
     (text,) = (text for _, text in blocks if text.startswith("# my_manager/share.py"))
-    exec(text, names := {"__name__": "my_manager.share", "__package__": "my_manager"})
+    exec(text, names := {"__name__": "my_manager.share"})
     known = {"share": reader.supervised(names["new_share_controller"])}
     config = reader.new_config("--leader-elect=false", known=known)
     return lambda connection: reader.run(connection, config)
