@@ -7,8 +7,8 @@ on:
   workflow_dispatch:
 permissions: {contents: read}
 jobs:
-  # Needs only Python and make. A test that runs another program, such as kubectl, is skipped
-  # here if that is missing. The job `check` installs the programs, and requires them.
+  # Needs only Python, Node.js and make. A test that runs another program, such as kubectl, is
+  # skipped here if that is missing. The job `check` installs the programs, and requires them.
   quick:
     runs-on: ubuntu-latest
     timeout-minutes: 15
@@ -17,6 +17,8 @@ jobs:
       matrix: {python: ["3.14", "3.15"]}
     steps:
       - uses: actions/checkout@v5
+      - uses: actions/setup-node@v6
+        with: {node-version: 26}
       - uses: actions/setup-python@v6
         with:
           python-version: ${{ matrix.python }}
@@ -37,6 +39,8 @@ jobs:
       KCM_LITE_ALL_TRIALS: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '1' || '0' }}
     steps:
       - uses: actions/checkout@v5
+      - uses: actions/setup-node@v6
+        with: {node-version: 26}
       - uses: mamba-org/setup-micromamba@v3
         with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
       - run: .ci/run ${{ matrix.stage }}

@@ -15,6 +15,8 @@ jobs:
       KCM_LITE_REQUIRE_PROGRAMS: "1"
     steps:
       - uses: actions/checkout@v5
+      - uses: actions/setup-node@v6
+        with: {node-version: 26}
       - uses: actions/setup-python@v6
         with: {python-version: "3.14", cache: pip, cache-dependency-path: "requirements*.txt"}
       - id: pages

@@ -14,6 +14,8 @@ jobs:
       matrix: {stage: [lint, test, newest, installs, slow, browser]} # browser includes book
     steps:
       - uses: actions/checkout@v5
+      - uses: actions/setup-node@v6
+        with: {node-version: 26}
       - uses: mamba-org/setup-micromamba@v3
         with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
       - run: make pins

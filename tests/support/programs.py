@@ -23,6 +23,7 @@ CONDA_PACKAGES = {
     "kube-scheduler": "kubernetes-server",
     "kubectl": "kubernetes-client",
     "kubelet": "kubernetes-server",
+    "node": "nodejs",
 }
 
 CHROMIUM_NAMES = [
@@ -38,6 +39,7 @@ CHROMIUM_NAMES = [
 MINIMUM_VERSIONS = {
     "helm": ((3, 7), ["version", "--short"]),  # helm uninstall --wait
     "kubectl": ((1, 33), ["version", "--client"]),  # kubectl wait --for=create with a selector
+    "node": ((26, 0), ["--version"]),
 }
 
 

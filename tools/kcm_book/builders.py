@@ -12,6 +12,7 @@ from contextlib import contextmanager
 import click
 from sphinx.application import Sphinx
 
+from kcm_book.assets import node
 from kcm_book.progress import report
 
 COMPLETE = ("html", "linkcheck", "dummy", "gettext", "changes")
@@ -25,6 +26,12 @@ COMMANDS = (
     "For the complete site, run: make book\n"
     "For the first part as one document, run: make pdf, or make epub"
 )
+
+
+def _require_node(app: Sphinx) -> None:
+    """Fail before the notebooks run, and not with a site whose cells cannot."""
+    if app.builder.format == "html":
+        node.require()
 
 
 def _report_gaps(app: Sphinx, error: Exception | None = None) -> None:
@@ -74,6 +81,7 @@ def _explain_failed_conversion(app: Sphinx, error: Exception | None) -> None:
 
 def setup(app: Sphinx) -> None:
     """Report before the notebooks run, and again below Sphinx's long log."""
+    app.connect("builder-inited", _require_node, priority=100)
     app.connect("builder-inited", _check_pdfhtml, priority=100)
     app.connect("builder-inited", _report_gaps)
     app.connect("build-finished", _report_gaps, priority=990)

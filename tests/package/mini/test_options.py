@@ -1,6 +1,5 @@
 """Flags become a config. The defaults are those of kube-controller-manager."""
 
-
 import pytest
 
 from kcm_lite.mini.options import CONTROLLERS, Config, ConfigError, new_config

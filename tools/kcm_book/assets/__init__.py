@@ -1,6 +1,8 @@
 """Download, bundle and pack the files that the site serves beside its pages.
 
-The build downloads these pinned files into ``_build/``. If one is unavailable, it prints a message
+The build needs Node.js, which ``node.py`` runs, and fails without it.
+
+It downloads these pinned files into ``_build/``. If one is unavailable, it prints a message
 and builds a site that can do less.
 
 Pyodide and msgspec's wheel for it, pinned in ``runtime.py``
