@@ -36,21 +36,37 @@ BOOK += ["nbstripout"]  # for make style
 BOOK += ["pytest"]  # the API reference imports the pytest plugin
 DEV = [*BOOK, *EXTRAS["dev"], "coverage", "kubernetes"]
 LIMITS = {
-    "google-re2": ("<=1.1.20251105", "later releases have no wheels for macOS 14"),
-    "jsonschema": ("<4.25", "with JupyterLab, later versions take two seconds to import"),
+    "jsonschema": ("<4.25", "with JupyterLab, later versions take over a second to import"),
     "jupyter-book": ("<2", "version 2 is another program"),
 }
 """The versions to avoid, and why."""
-INTEL_MAC = {"argon2-cffi-bindings": "25.1.0", "cryptography": "48.0.1"}
-"""The versions for an Intel Mac, where the newest ones have no wheel and so need a compiler."""
+HELD_BY = {
+    "Jupyter Book 1": (
+        *("alabaster", "docutils", "linkify-it-py", "markdown-it-py", "myst-parser"),
+        *("pydata-sphinx-theme", "sphinx", "sphinx-book-theme"),
+    ),
+    "Dask": ("cloudpickle",),
+    "Rich, which import-linter needs,": ("pygments",),
+}
+"""The packages that another one keeps from their newest release."""
+REASONS = {name: f"{by} limits it" for by, names in HELD_BY.items() for name in names}
+REASONS |= {name: reason for name, (_, reason) in LIMITS.items()}
+REASONS["plotly"] = "the newest release whose small build of plotly.js is on npm"
 ON_INTEL_MAC = 'sys_platform == "darwin" and platform_machine == "x86_64"'
-ELSEWHERE = 'sys_platform != "darwin" or platform_machine != "x86_64"'
-HELD_BACK = ("google-re2", "numpy")
-"""These pins are kept old for macOS 14 and Python 3.11, so Python 3.15 needs later releases."""
+OLD_PYTHON = 'python_version < "3.15"'
+ON_MAC = f'sys_platform == "darwin" and {OLD_PYTHON}'
+ELSEWHERE = {
+    ON_INTEL_MAC: 'sys_platform != "darwin" or platform_machine != "x86_64"',
+    ON_MAC: 'sys_platform != "darwin" or python_version >= "3.15"',
+}
+OLDER = {
+    "argon2-cffi-bindings": ("25.1.0", ON_INTEL_MAC, "later releases have no wheel there"),
+    "cryptography": ("48.0.1", ON_INTEL_MAC, "later releases have no wheel there"),
+    "google-re2": ("1.1.20251105", ON_MAC, "later releases have no wheel for macOS 14"),
+}
+"""The older versions for some machines, where the newest ones would need a compiler."""
 LEFT_OUT = ("cel-expr-python",)
 """These are optional, and no release has a wheel for Python 3.15."""
-NEW_PYTHON = 'python_version >= "3.15"'
-OLD_PYTHON = 'python_version < "3.15"'
 
 
 def normalized(name: str) -> str:
@@ -68,8 +84,13 @@ def listed_in(file: str) -> dict[str, str]:
     path = ROOT / file
     lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else []
     entries = (line.partition(" #")[0].strip() for line in lines if re.match(r"\w", line))
-    usual = (entry for entry in entries if not entry.endswith((ON_INTEL_MAC, NEW_PYTHON)))
-    return by_name(e.removesuffix(f"; {ELSEWHERE}").removesuffix(f"; {OLD_PYTHON}") for e in usual)
+    # The usual pin of a package follows its older one, and so replaces it.
+    return by_name(_without_our_marker(entry) for entry in entries)
+
+
+def _without_our_marker(entry: str) -> str:
+    pin, _, marker = entry.partition("; ")
+    return pin if marker in (OLD_PYTHON, *ELSEWHERE.values()) else entry
 
 
 def resolve(requirements: Sequence[str], constraints: Sequence[str]) -> dict[str, str]:
@@ -91,14 +112,13 @@ def rewritten(text: str, pins: Mapping[str, str]) -> str:
     """Return a file with the same heading, and other pins."""
     lines = [line for line in text.splitlines() if line.startswith(("#", "-r", "-e"))]
     for name, pin in sorted(pins.items()):
-        if name in INTEL_MAC:
-            lines.append(f"{name}=={INTEL_MAC[name]}; {ON_INTEL_MAC}  # it has a wheel there")
-            pin = f"{pin}; {ELSEWHERE}"
-        if name in HELD_BACK:
-            lines.append(f"{name}; {NEW_PYTHON}  # the pinned release has no wheel there")
-        if name in HELD_BACK or name in LEFT_OUT:
+        if name in OLDER:
+            version, marker, reason = OLDER[name]
+            lines.append(f"{name}=={version}; {marker}  # {reason}")
+            pin = f"{pin}; {ELSEWHERE[marker]}"
+        if name in LEFT_OUT:
             pin = f"{pin}; {OLD_PYTHON}"
-        lines.append(f"{pin}  # {LIMITS[name][1]}" if name in LIMITS else pin)
+        lines.append(f"{pin}  # {REASONS[name]}" if name in REASONS else pin)
     return "\n".join([*lines, ""])
 
 
@@ -138,8 +158,8 @@ def update() -> None:
     dev = resolve([*DEV, *own], [*limits, f"plotly=={plotly}"])
     book = resolve([*BOOK, *own], list(dev.values()))
     binder = resolve([*BINDER, *own], list(dev.values()))
-    others = [pin for name, pin in dev.items() if name not in INTEL_MAC]
-    older = [f"{name}=={version}" for name, version in INTEL_MAC.items()]
+    others = [pin for name, pin in dev.items() if name not in OLDER]
+    older = [f"{name}=={version}" for name, (version, *_) in OLDER.items()]
     resolve(DEV, [*others, *older])  # fails if a new pin needs a later version of these
     if dropped := ", ".join(sorted(listed_in("requirements.txt").keys() - book.keys())):
         print(f"Removing {dropped}. If your pages need one of them, run: make pins ADD=NAME")

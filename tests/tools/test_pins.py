@@ -24,21 +24,23 @@ def pinned(*files, **machine):
     return by_name
 
 
-def test_only_an_intel_mac_gets_the_older_versions():
+def test_only_a_mac_gets_the_older_versions():
     file = "requirements.txt"
     linux = pinned(file, sys_platform="linux", platform_machine="x86_64")
-    older = {name: f"{name}=={version}" for name, version in pins.INTEL_MAC.items()}
-    assert pinned(file, sys_platform="darwin", platform_machine="arm64") == linux
-    assert pinned(file, sys_platform="darwin", platform_machine="x86_64") == linux | older != linux
+    older = {name: f"{name}=={version}" for name, (version, *_) in pins.OLDER.items()}
+    mac = pinned(file, sys_platform="darwin", platform_machine="arm64")
+    assert mac == linux | {"google-re2": older["google-re2"]} != linux
+    assert pinned(file, sys_platform="darwin", platform_machine="x86_64") == linux | older != mac
     text = (ROOT / file).read_text("utf-8")
     assert pins.rewritten(text, linux) == text, "to add a package, run: make pins ADD=NAME"
 
 
 def test_python_3_15_gets_the_same_pins_except_those_without_a_wheel():
     files = "requirements.txt", "requirements-dev.txt"
-    usual, new = pinned(*files), pinned(*files, python_version="3.15")
+    usual = pinned(*files, sys_platform="linux")
+    new = pinned(*files, sys_platform="darwin", platform_machine="arm64", python_version="3.15")
     del usual["cel-expr-python"]
-    assert new == usual | {"google-re2": "google-re2", "numpy": "numpy"}
+    assert new == usual
 
 
 @pytest.mark.parametrize("file", pins.FILES)
@@ -59,7 +61,8 @@ def test_the_pins_satisfy_the_lists_from_which_they_are_made(wanted, files):
     versions = {name: pin.partition("==")[2] for name, pin in pinned(*files).items()}
     limits = [name + limit for name, (limit, _) in pins.LIMITS.items() if name in versions]
     for requirement in map(Requirement, [*wanted, *limits]):
-        assert versions[pins.normalized(requirement.name)] in requirement.specifier
+        if not requirement.marker or requirement.marker.evaluate({"python_version": "3.14"}):
+            assert versions[pins.normalized(requirement.name)] in requirement.specifier
 
 
 def test_a_rewritten_file_keeps_its_heading_and_explains_a_limit():

@@ -15,7 +15,7 @@ from packaging.utils import canonicalize_name
 
 from tests.support.notebooks import NOTEBOOKS, read
 from tests.support.tools import ROOT
-from tools.pins import OWN_LIST, listed_in
+from tools.pins import OLDER, OWN_LIST, listed_in
 
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
 
@@ -158,8 +158,7 @@ def test_macos_14_gets_the_pinned_release_of_re2(extra):
     for entry in map(Requirement, PROJECT["optional-dependencies"][extra]):
         if entry.name == "google-re2" and (not entry.marker or entry.marker.evaluate(mac)):
             allowed &= entry.specifier
-    (pin,) = pins("requirements.txt")["google-re2"]
-    assert pin.version in allowed
+    assert OLDER["google-re2"][0] in allowed
     assert "1.1.20261208" not in allowed  # the first release without wheels for macOS 14
 
 
