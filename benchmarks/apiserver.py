@@ -7,8 +7,6 @@ microseconds per write. The ratio to the clock alone (two timers and one wake-up
 kcm-lite's overhead from the speed of the machine.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import time

@@ -6,8 +6,6 @@ Sizes are in simulated hours. The scenario is ``examples/busy-day.yaml``, and th
 full day is 60 s of CPU time.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Measure what ``follow_calls`` adds to a rollout of ten replicas, in a Jupyter kernel."""
 
-from __future__ import annotations
-
 import json
 import sys
 

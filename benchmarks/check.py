@@ -9,8 +9,6 @@ The exit status is 1 if the fastest of three runs takes more than two seconds.
 See book/reference/performance.md for results.
 """
 
-from __future__ import annotations
-
 import json
 import resource
 import subprocess

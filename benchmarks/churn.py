@@ -8,8 +8,6 @@ pods, which are replaced one at a time, a simulated minute apart.
 Requires Linux.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import mmap

@@ -8,8 +8,6 @@ unless both versions count the same events and finish at the same virtual time. 
 lowest CPU time of each, and alternates between them so that background load affects both equally.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import gc

@@ -7,8 +7,6 @@ change one at a time and every change triggers a sync. Each row compares two run
 is 1 if a ratio exceeds its target.
 """
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Sequence
 from statistics import fmean

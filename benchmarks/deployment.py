@@ -15,8 +15,6 @@ SimPy's event rate is measured as a baseline. A write costs more than a SimPy ev
 involves validation, storage, watch delivery, a cache update and a response.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Generator
 from typing import Any

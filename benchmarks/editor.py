@@ -10,8 +10,6 @@ completion has a new text. The exit status is also 1 if one takes more than a te
 rules. Requires the built book and Chromium.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 import threading

@@ -5,8 +5,6 @@ python -m benchmarks.edits OLD NEW
 OLD and NEW are new clones in which make test has run. This edits and builds them.
 """
 
-from __future__ import annotations
-
 import argparse
 import resource
 import subprocess

@@ -8,8 +8,6 @@ the bytes are those of Python's files that the server sent. Requires Unix, the b
 Chromium. See book/reference/performance.md for results.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import re

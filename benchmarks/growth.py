@@ -9,8 +9,6 @@ take under 10 ms even then are not judged.
 See book/reference/performance.md for results.
 """
 
-from __future__ import annotations
-
 import argparse
 import gc
 import io

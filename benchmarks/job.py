@@ -10,8 +10,6 @@ CPU time is reported. The simulation uses one thread, so CPU time approximates t
 an idle machine.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from runs import best, costs, finish, parser

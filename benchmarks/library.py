@@ -7,8 +7,6 @@ and updated, and one in twenty of the Job's pods fails. Each figure is the faste
 so it leaves out the imports. The exit status is 1 if a target is missed.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 import time

@@ -9,8 +9,6 @@ which have a Service each, and then rolls out a new image. CPU time includes sta
 Requires Linux and the programs in .ci/programs.txt. See book/reference/performance.md for results.
 """
 
-from __future__ import annotations
-
 import argparse
 import tempfile
 import time

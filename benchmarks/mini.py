@@ -9,8 +9,6 @@ namespace. Deployments then roll out a new image, and the Job runs to completion
 Requires Linux.
 """
 
-from __future__ import annotations
-
 import argparse
 import subprocess
 import sys

@@ -9,8 +9,6 @@ after the three children. The runs alternate, and the result is their median.
 Requires Linux and the programs in .ci/programs.txt. See book/reference/performance.md for results.
 """
 
-from __future__ import annotations
-
 import argparse
 import tempfile
 import time

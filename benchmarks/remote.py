@@ -13,8 +13,6 @@ that the limit allows, at one request per pod creation or deletion. "ratio" is t
 divided by that minimum.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

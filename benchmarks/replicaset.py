@@ -15,8 +15,6 @@ To compare the time per pod in a large cluster with that in a cluster one tenth 
     python benchmarks/replicaset.py --sizes 15000 150000 --pods-per-node 30 --repeat 1
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from runs import HEAD, best, costs, finish, parser, print_row, web

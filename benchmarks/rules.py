@@ -8,8 +8,6 @@ It needs a clone, from which it takes a release. The exit status is 1 if a stude
 See book/reference/performance.md for results.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Shared code for the workload benchmarks: process isolation, measurement and targets."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import multiprocessing

@@ -5,8 +5,6 @@
 The operator is the kopf example of the guide, and the workload creates a Widget and deletes it.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

@@ -7,8 +7,6 @@ and one of their two labels, as in a Helm release. Each row compares a size with
 exit status is 1 if the CPU time per Deployment grows by more than a fifth.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import resource

@@ -6,8 +6,6 @@ Each row is one pytest run of empty tests. The time covers pytest and the server
 startup, so the shared cluster's share falls as the number of tests grows. Requires Unix.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import resource

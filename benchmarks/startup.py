@@ -9,8 +9,6 @@ nodes. The two alternate, so that they see the same load.
 Requires Unix and the programs in .ci/programs.txt. See book/reference/performance.md for results.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import subprocess

@@ -9,8 +9,6 @@ sequentially. The target applies to half the CPU time, which approximates the el
 idle cores.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import resource

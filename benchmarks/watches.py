@@ -9,8 +9,6 @@ in both processes, so the system's hard limit can reduce their number. The table
 open.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

@@ -9,8 +9,6 @@ goroutine, 2 vCPUs). It was measured once, in a separate run, so compare only th
 magnitude.
 """
 
-from __future__ import annotations
-
 import argparse
 import gc
 import platform

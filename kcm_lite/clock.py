@@ -10,8 +10,6 @@
 See: chapter *Virtual time*; upstream ``k8s.io/utils/clock``.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Awaitable, Coroutine, Iterator

@@ -1,7 +1,5 @@
 """Generate the list of cases from the scenario files."""
 
-from __future__ import annotations
-
 import argparse
 import re
 from pathlib import Path

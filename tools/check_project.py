@@ -1,7 +1,5 @@
 """Check the types of the reader's package, because the toolkit imports the modules from cells."""
 
-from __future__ import annotations
-
 import argparse
 import subprocess
 import sys

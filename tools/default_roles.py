@@ -4,8 +4,6 @@ The cluster needs kube-apiserver with RBAC, and the ClusterRole aggregation cont
 in ``admin``, ``edit`` and ``view``. The tool only reads from the cluster, with kubectl.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import subprocess

@@ -1,7 +1,5 @@
 """Build the first part as a PDF or an EPUB, from the outputs that are saved in its notebooks."""
 
-from __future__ import annotations
-
 import argparse
 import shutil
 import sys

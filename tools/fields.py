@@ -5,8 +5,6 @@ newest supported release. Required fields and the history of each field come fro
 schemas of all releases, which the ``kubernetes-validate`` package contains.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import re

@@ -11,8 +11,6 @@ If the table agrees, their line numbers are written to ``go_lines.json``, for th
 The stored ones are from OpenShift's copy, without the lines that it adds to the startup code.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import re

@@ -4,8 +4,6 @@ A Python that is newer than the pins gets only wheels, because a build from sour
 then usually fails.
 """
 
-from __future__ import annotations
-
 import argparse
 import platform
 import subprocess

@@ -4,8 +4,6 @@ mutmut's operators make the changes. Its runner is not used, because it renames 
 finds them by their import path, but the tests load the toolkit into a package in memory.
 """
 
-from __future__ import annotations
-
 import argparse
 import ast
 import os

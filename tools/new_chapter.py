@@ -1,7 +1,5 @@
 """Write a short chapter that already works, and add it to ``_toc.yml``."""
 
-from __future__ import annotations
-
 import argparse
 import keyword
 import re

@@ -4,8 +4,6 @@ Each list has what the project uses directly, and pip adds the rest. The largest
 first, so that a package has the same version in all three files.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import re

@@ -1,7 +1,5 @@
 """Workload objects of the ``apps`` group. See: k8s.io/api ``apps/v1``."""
 
-from __future__ import annotations
-
 from typing import Any, ClassVar
 
 from kcm_lite.api.core import PodTemplateSpec, VolumeClaimTemplate

@@ -3,8 +3,6 @@
 See: k8s.io/api ``autoscaling/v1`` and ``v2``.
 """
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from kcm_lite.api.meta import Condition, Int32, LabelSelector, Object, QuantityText, Struct, Time

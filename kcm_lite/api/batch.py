@@ -1,7 +1,5 @@
 """Workload objects of the ``batch`` group. See: k8s.io/api ``batch/v1``."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from kcm_lite.api.core import ObjectReference, PodTemplateSpec

@@ -1,7 +1,5 @@
 """Lease types. See: k8s.io/api ``coordination/v1``."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from kcm_lite.api.meta import Int32, MicroTime, Object, Struct

@@ -5,8 +5,6 @@ preserved as raw data.
 See: k8s.io/api ``core/v1``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar
 

@@ -7,8 +7,6 @@ and daylight saving time transitions can skip or repeat runs.
 See: github.com/robfig/cron ``parser.go``, ``spec.go``; kubernetes ``pkg/util/parsers``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 See: k8s.io/apimachinery ``pkg/api/errors`` and ``pkg/util/validation/field``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar
 

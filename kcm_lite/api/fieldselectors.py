@@ -3,8 +3,6 @@
 The scheme lists each kind's selectable fields. See: k8s.io/apimachinery ``pkg/fields``.
 """
 
-from __future__ import annotations
-
 import re
 
 from kcm_lite.api.errors import BadRequest

@@ -5,8 +5,6 @@ kcm-lite reproduces upstream's messages exactly, including their quoting.
 See: Go ``strconv`` and ``encoding/json``.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable

@@ -3,8 +3,6 @@
 See: k8s.io/apimachinery ``pkg/util/intstr``.
 """
 
-from __future__ import annotations
-
 import math
 
 from kcm_lite.api.golang import parse_int, quote

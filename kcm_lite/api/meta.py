@@ -4,8 +4,6 @@ Objects are immutable, so the store, informer caches and event handlers can shar
 `replace` to create a modified copy. See: k8s.io/apimachinery ``pkg/apis/meta/v1``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime
 from typing import Annotated, Any, ClassVar

@@ -3,8 +3,6 @@
 See: k8s.io/apimachinery ``pkg/util/rand`` and k8s.io/apiserver ``pkg/storage/names``.
 """
 
-from __future__ import annotations
-
 import random
 from math import floor
 

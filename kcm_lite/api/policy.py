@@ -1,7 +1,5 @@
 """PodDisruptionBudget (PDB) types. See: k8s.io/api ``policy/v1``."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime
 from typing import ClassVar

@@ -3,8 +3,6 @@
 See: k8s.io/apimachinery ``pkg/api/resource``. Precision is one billionth, rounded away from zero.
 """
 
-from __future__ import annotations
-
 import functools
 import re
 from fractions import Fraction

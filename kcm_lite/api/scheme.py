@@ -6,7 +6,7 @@ informers, the YAML loader, table output and all API servers, including servers 
 See: k8s.io/apimachinery ``pkg/runtime`` (Scheme) and ``pkg/api/meta`` (RESTMapper).
 """
 
-from __future__ import annotations
+from __future__ import annotations  # the field `type` hides the built-in from its own annotation
 
 import re
 import weakref

@@ -6,8 +6,6 @@ speed.
 See: k8s.io/apimachinery ``pkg/labels`` and ``apis/meta/v1`` (helpers).
 """
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping

@@ -3,8 +3,6 @@
 See: k8s.io/api ``core/v1`` and ``discovery/v1``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, ClassVar
 

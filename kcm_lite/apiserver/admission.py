@@ -7,8 +7,6 @@ See: chapter *The API server*; upstream ``k8s.io/apiserver/pkg/admission`` and
 ``plugin/pkg/admission``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Any

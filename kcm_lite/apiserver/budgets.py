@@ -5,8 +5,6 @@ number on each eviction, so that concurrent requests cannot exceed the budget.
 See: upstream ``pkg/registry/core/pod/storage/eviction.go``.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import Cause, Forbidden, InternalError, TooManyRequests
 from kcm_lite.api.meta import replace

@@ -5,8 +5,6 @@
 See: chapter *Deletion*; upstream ``pkg/registry/rest/delete.go``.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Any, NamedTuple
 

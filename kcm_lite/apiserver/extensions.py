@@ -3,8 +3,6 @@
 See: k8s.io/apiextensions-apiserver ``pkg/controller`` (status, establish, finalizer).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

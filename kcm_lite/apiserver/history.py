@@ -1,7 +1,5 @@
 """Read the end of a table's history, without visiting the thousands of earlier changes."""
 
-from __future__ import annotations
-
 from collections import deque
 
 from kcm_lite.api.meta import Object

@@ -4,8 +4,6 @@ See: chapter *The API server*; RFC 7386, and upstream
 ``k8s.io/apimachinery/pkg/util/strategicpatch``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

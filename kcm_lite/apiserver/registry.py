@@ -8,8 +8,6 @@ policies are in the admission plugins.
 See: chapter *The API server*; upstream ``k8s.io/apiserver/pkg/registry/generic/registry``.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field

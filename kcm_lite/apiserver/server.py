@@ -12,8 +12,6 @@ True
 See: chapter *The API server*.
 """
 
-from __future__ import annotations
-
 import copy
 import random
 from collections import deque

@@ -5,8 +5,6 @@
 See: chapter *The API server*; upstream ``k8s.io/apiserver/pkg/storage``.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ See: chapter *The API server*;
 upstream ``pkg/registry/core/pod/storage`` and others.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from datetime import datetime
 from typing import Any

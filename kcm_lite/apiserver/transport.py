@@ -3,8 +3,6 @@
 See: chapter *The API server*.
 """
 
-from __future__ import annotations
-
 from asyncio import Future, get_running_loop
 from collections import deque
 from collections.abc import Callable

@@ -5,8 +5,6 @@ input is invalid or a file cannot be read or written, and 3 if the check ``stuck
 dump's workloads will end.
 """
 
-from __future__ import annotations
-
 import logging
 import sys
 import warnings

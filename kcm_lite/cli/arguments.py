@@ -4,8 +4,6 @@
 defined in their commands' modules, and why the parsers of option values defer their imports.
 """
 
-from __future__ import annotations
-
 import argparse
 import math
 import re

@@ -1,7 +1,5 @@
 """The ``kcm-lite check-manager`` command, which ``make check`` runs."""
 
-from __future__ import annotations
-
 import argparse
 import importlib
 import sys

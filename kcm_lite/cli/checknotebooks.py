@@ -1,7 +1,5 @@
 """The ``kcm-lite check-notebooks`` command."""
 
-from __future__ import annotations
-
 import argparse
 import csv
 import io

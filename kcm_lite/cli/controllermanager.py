@@ -3,8 +3,6 @@
 The upstream flags select and configure the controllers. Additional flags select the cluster.
 """
 
-from __future__ import annotations
-
 import shutil
 import sys
 import textwrap

@@ -1,7 +1,5 @@
 """The ``kcm-lite examples`` command."""
 
-from __future__ import annotations
-
 import argparse
 import re
 from pathlib import Path

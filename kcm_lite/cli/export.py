@@ -1,7 +1,5 @@
 """The ``kcm-lite export`` command."""
 
-from __future__ import annotations
-
 import argparse
 import os
 import shlex

@@ -1,7 +1,5 @@
 """Find the imports from ``kcm_lite`` that would fail in a notebook, without running its cells."""
 
-from __future__ import annotations
-
 import ast
 import re
 import warnings

@@ -1,7 +1,5 @@
 """Write the controller manager's log to standard error, as ``-v`` and ``--logging-format`` ask."""
 
-from __future__ import annotations
-
 import json
 import logging
 from collections import OrderedDict

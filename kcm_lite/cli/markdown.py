@@ -1,7 +1,5 @@
 """The Markdown summary of a run, for a pull request or a GitHub job."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

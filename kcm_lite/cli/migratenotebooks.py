@@ -1,7 +1,5 @@
 """The ``kcm-lite migrate-notebooks`` command."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

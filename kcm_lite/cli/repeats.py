@@ -1,7 +1,5 @@
 """Shorten the warnings that one mistake in a template repeats for many objects."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 

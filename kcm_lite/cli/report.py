@@ -1,7 +1,5 @@
 """The text report of a run, laid out for a terminal or a pipe."""
 
-from __future__ import annotations
-
 import shutil
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The ``kcm-lite serve`` command."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

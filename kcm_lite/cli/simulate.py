@@ -1,7 +1,5 @@
 """The ``kcm-lite simulate`` command."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import os

@@ -1,7 +1,5 @@
 """Standard streams that let a command finish after its reader has closed the pipe, as head does."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Print messages with their control characters escaped."""
 
-from __future__ import annotations
-
 import logging
 import os
 import sys

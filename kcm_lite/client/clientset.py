@@ -3,8 +3,6 @@
 See: chapter *Options in depth*; upstream ``k8s.io/client-go/rest`` and ``kubernetes``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Coroutine, Mapping, Sequence
 from typing import Any, Protocol, TypeVar, cast
 

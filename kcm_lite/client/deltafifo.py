@@ -3,8 +3,6 @@
 See: chapter *Informers*; client-go ``tools/cache/delta_fifo.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Generic, NamedTuple, TypeVar, cast
 

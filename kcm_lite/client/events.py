@@ -3,8 +3,6 @@
 See: chapter *ReplicaSet in depth*; client-go ``tools/record``.
 """
 
-from __future__ import annotations
-
 import random
 from collections import OrderedDict, deque
 from collections.abc import Hashable

@@ -4,8 +4,6 @@ A feed reads the cache itself instead of subscribing to its informer, so it alwa
 a lister would return, and it costs nothing until a controller first reads it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, Generic, TypeVar
 

@@ -5,8 +5,6 @@
 See: chapter *Informers*; client-go ``tools/cache/shared_informer.go``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Mapping

@@ -8,8 +8,6 @@ The official Python client also reads kubeconfig files, but it takes seconds to 
 client-go ``tools/clientcmd``.
 """
 
-from __future__ import annotations
-
 import sys
 from base64 import b64decode, b64encode
 from collections.abc import Mapping

@@ -4,8 +4,6 @@ With a Service for each workload, scanning takes quadratic time. The index narro
 *candidates*, which include every match and are in the order of the cache.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Mapping
 from itertools import accumulate

@@ -10,8 +10,6 @@
 See: chapter *Leader election*; client-go ``tools/leaderelection``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Callable, Coroutine, Iterator

@@ -4,8 +4,6 @@ If the application configures no handler, failures in real time go to standard e
 virtual time are not printed, because the trace has them and injected faults cause many.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Iterator

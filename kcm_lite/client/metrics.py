@@ -3,8 +3,6 @@
 See: chapter *The work queue*; upstream ``k8s.io/component-base/metrics``.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence

@@ -5,8 +5,6 @@
 See: chapter *Informers*; client-go ``sharedProcessor`` and ``the_real_fifo.go``.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass

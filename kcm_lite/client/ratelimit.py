@@ -13,8 +13,6 @@ See: chapter *The work queue*, section *Rate limiters*; client-go
 ``util/workqueue/default_rate_limiters.go`` and ``golang.org/x/time/rate``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from math import inf
 from typing import Generic, Protocol, TypeVar

@@ -5,8 +5,6 @@
 See: chapter *Informers*; client-go ``tools/cache/reflector.go``.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Sequence
 from typing import Generic, NoReturn, Protocol, TypeVar, cast

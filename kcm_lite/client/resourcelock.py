@@ -5,8 +5,6 @@
 See: chapter *Leader election*; client-go ``tools/leaderelection/resourcelock``.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

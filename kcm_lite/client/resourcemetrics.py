@@ -6,8 +6,6 @@ custom.metrics.k8s.io and external.metrics.k8s.io.
 See: kubernetes ``pkg/controller/podautoscaler/metrics``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime
 from typing import NamedTuple, Protocol

@@ -3,8 +3,6 @@
 The simulated cluster uses an in-memory transport. Other implementations can use HTTP.
 """
 
-from __future__ import annotations
-
 from typing import Any, Protocol
 
 from kcm_lite.api.meta import Object

@@ -16,8 +16,6 @@
 See: chapter *The work queue*; client-go ``util/workqueue``.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Hashable

@@ -4,8 +4,6 @@ The built-in ``admin``, ``edit`` and ``view`` roles get all of their rules this 
 See: upstream ``pkg/controller/clusterroleaggregation``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

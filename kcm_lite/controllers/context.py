@@ -1,7 +1,5 @@
 """The feature gates that select a Kubernetes version's behavior in all controllers."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, fields
 from typing import TypeVar
 

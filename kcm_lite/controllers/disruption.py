@@ -4,8 +4,6 @@ PDBs are enforced by the API server's eviction subresource, not by this controll
 See: upstream ``pkg/controller/disruption``.
 """
 
-from __future__ import annotations
-
 from asyncio import TimerHandle
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field

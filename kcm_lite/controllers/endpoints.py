@@ -4,8 +4,6 @@ It exists for clients that do not support EndpointSlices yet. Start reading at `
 See: upstream ``pkg/controller/endpoint`` and ``pkg/api/v1/endpoints``.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Iterable

@@ -5,8 +5,6 @@ a sync only if both a Service without a selector and its Endpoints exist, or exi
 change. See: upstream ``pkg/controller/endpointslicemirroring``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from functools import partial

@@ -3,8 +3,6 @@
 See: upstream ``pkg/controller/namespace``.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

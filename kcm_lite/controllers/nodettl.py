@@ -4,8 +4,6 @@ The TTL grows with the cluster, to reduce the load on the API server.
 See: upstream ``pkg/controller/ttl``.
 """
 
-from __future__ import annotations
-
 import math
 
 from kcm_lite.api.core import Node

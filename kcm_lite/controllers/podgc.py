@@ -4,8 +4,6 @@ Upstream checks all pods every 20 seconds. Here, event handlers schedule such a 
 may be pods to collect. See: chapter *When a node dies*; upstream ``pkg/controller/podgc``.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field

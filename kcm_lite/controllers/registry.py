@@ -6,8 +6,6 @@ runs after the informers have started. `register_controller` makes a controller 
 (ControllerDescriptor).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -5,8 +5,6 @@
 See: chapter *ReplicaSet in depth*; upstream ``pkg/controller/replication``.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.core import ReplicationController
 from kcm_lite.api.selectors import NOTHING, selector_from_set
 from kcm_lite.controllers.replicaset import sync as replicaset

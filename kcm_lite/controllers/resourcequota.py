@@ -4,8 +4,6 @@ Admission only ever increases ``used``. This controller decreases it, and copies
 from the spec to the status. See: upstream ``pkg/controller/resourcequota``.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from dataclasses import dataclass, field

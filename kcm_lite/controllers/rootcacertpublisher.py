@@ -4,8 +4,6 @@ The kubelet mounts the ConfigMap in each pod's service account token volume, so 
 start without it. See: upstream ``pkg/controller/certificates/rootcacertpublisher``.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import partial
 

@@ -3,8 +3,6 @@
 See: upstream ``pkg/controller/serviceaccount/serviceaccounts_controller.go``.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import partial
 

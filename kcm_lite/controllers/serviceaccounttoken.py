@@ -5,8 +5,6 @@ cluster do need these Secrets, and some Helm charts wait for them to be populate
 ``pkg/controller/serviceaccount``.
 """
 
-from __future__ import annotations
-
 from base64 import b64encode
 from contextlib import suppress
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ Only taints with the effect NoExecute cause evictions. See: chapter *When a node
 ``pkg/controller/tainteviction``.
 """
 
-from __future__ import annotations
-
 from asyncio import TimerHandle
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field

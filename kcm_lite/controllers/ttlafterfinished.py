@@ -5,8 +5,6 @@
 See: chapter *Job in depth*; upstream ``pkg/controller/ttlafterfinished``.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import datetime
 from functools import partial

@@ -4,8 +4,6 @@ See: chapter *Options in depth*; upstream ``Validate`` of the option groups,
 ``component-base/compatibility``, ``component-base/logs/api/v1``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

@@ -3,8 +3,6 @@
 See: chapter *Options in depth*; upstream ``NewControllerManagerCommand``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from copy import copy
 from dataclasses import dataclass, replace

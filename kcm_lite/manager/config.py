@@ -5,8 +5,6 @@
 See: chapter *Options in depth*; upstream ``Config``, ``ApplyTo`` and ``Complete``.
 """
 
-from __future__ import annotations
-
 import copy
 from dataclasses import dataclass, field
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Build the controller context of a simulated cluster or a controller manager."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kcm_lite.api.kinds.lookup import Kinds

@@ -6,8 +6,6 @@ See: k8s.io/apiserver ``pkg/server/healthz``, ``pkg/endpoints/filters``; k8s.io/
 ``configz``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hmac
 import json

@@ -8,8 +8,6 @@ See: chapter *Controller selection and feature gates*; upstream
 ``k8s.io/component-base/featuregate`` and ``pkg/features``.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Mapping

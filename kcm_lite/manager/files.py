@@ -6,8 +6,6 @@ See: chapter *Options in depth*; upstream ``client-go/tools/clientcmd``,
 ``controller-manager/pkg/leadermigration/config``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from pathlib import Path

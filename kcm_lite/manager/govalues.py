@@ -5,8 +5,6 @@ Invalid values raise ``ValueError`` with Go's error message.
 See: chapter *Options in depth*, *Declare each setting once*.
 """
 
-from __future__ import annotations
-
 import re
 import struct
 from collections.abc import Callable, Iterable, Mapping

@@ -7,8 +7,6 @@ the order of upstream's ``ApplyTo`` and ``Validate``.
 See: chapter *Options in depth*, *Declare each setting once*.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kcm_lite.api.quantity import Quantity

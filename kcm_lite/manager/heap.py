@@ -3,8 +3,6 @@
 A full collection with 10,000 idle watches blocks all requests for one or two seconds.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import sys

@@ -6,8 +6,6 @@ See: chapter *Leader election*, *Leader election in the manager*; upstream ``Run
 ``leaderElectAndRun`` in ``cmd/kube-controller-manager/app``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Callable, Mapping

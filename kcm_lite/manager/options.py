@@ -5,8 +5,6 @@
 See: chapter *Options in depth*; upstream ``cmd/kube-controller-manager/app/options``.
 """
 
-from __future__ import annotations
-
 from kcm_lite.manager.groups import (
     KubeControllerManagerConfiguration,
     KubeControllerManagerOptions,

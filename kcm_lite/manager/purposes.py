@@ -1,7 +1,5 @@
 """One-line descriptions of the v1.36 controllers listed in ``manager.descriptors``."""
 
-from __future__ import annotations
-
 PURPOSES = {
     name: text.strip()
     for name, _, text in (

@@ -6,8 +6,6 @@ See: chapter *Controller selection and feature gates*; upstream ``controller_des
 ``controllermanager.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 

@@ -2,8 +2,6 @@
 
 """Settings: configuration fields, each declared with its type, flag and default."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field

@@ -6,8 +6,6 @@ See: chapter *Startup in depth*; upstream ``CreateControllerContext``, ``BuildCo
 ``RunControllers``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Callable, Coroutine, Mapping

@@ -1,7 +1,5 @@
 """Find the controllers and flags that the command line asks for, but that will have no effect."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterator, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The clients of the controller manager's HTTPS endpoints."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, Protocol
 

@@ -5,8 +5,6 @@
 See: chapter *Options in depth*; upstream ``Validate``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any

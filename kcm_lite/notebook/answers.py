@@ -3,8 +3,6 @@
 Each of the `CHAPTERS` has a module in ``exercises/``, whose ``EXERCISES`` maps names to checkers.
 """
 
-from __future__ import annotations
-
 import functools
 import gc
 import importlib

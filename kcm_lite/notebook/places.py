@@ -9,8 +9,6 @@ If the cell has several definitions, that is the one with the message's line, or
 reader has edited.
 """
 
-from __future__ import annotations
-
 import linecache
 import re
 import textwrap

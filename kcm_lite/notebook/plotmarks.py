@@ -1,7 +1,5 @@
 """Labels that point out moments, periods and limits in a plot."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from html import escape
 

@@ -1,7 +1,5 @@
 """Plots as plain dicts, because the plotly package is not available in the browser."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass

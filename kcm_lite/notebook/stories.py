@@ -1,7 +1,5 @@
 """Short stories that compare a reader's controller manager with the full controllers."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Awaitable, Callable
 from contextlib import closing

@@ -13,8 +13,6 @@ read version: 41 is not as new as written version: 42 for group resource pods
 See: chapter *Expectations in depth*; upstream ``pkg/controller/util/consistency``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Record what a controller decided and why, where upstream would write a log message."""
 
-from __future__ import annotations
-
 from typing import Protocol
 
 from kcm_lite.clock import Clock

@@ -15,8 +15,6 @@ True
 See: chapter *Expectations in depth*; upstream ``pkg/controller/controller_utils.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The error that a build function raises when it cannot use a flag's value."""
 
-from __future__ import annotations
-
 
 class InvalidFlag(ValueError):
     """A controller cannot be built, because of a flag or a file that the flag names.

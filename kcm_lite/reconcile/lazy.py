@@ -4,8 +4,6 @@ Most simulations have no volumes or certificates. They should not pay for import
 controllers, or for their informers and workers.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from pkgutil import resolve_name

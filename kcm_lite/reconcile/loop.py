@@ -16,8 +16,6 @@ See: chapter *Your own controller*; controller-runtime ``pkg/builder``; upstream
 ``cmd/kube-controller-manager/app`` (ControllerContext).
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Coroutine, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

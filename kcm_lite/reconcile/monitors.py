@@ -3,8 +3,6 @@
 See: upstream ``pkg/controller/garbagecollector`` and ``pkg/controller/resourcequota`` (monitors).
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Find an object's controlling owner, or the owners that could adopt an orphan."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any, TypeVar

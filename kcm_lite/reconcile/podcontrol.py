@@ -3,8 +3,6 @@
 See: chapter *ReplicaSet in depth*; upstream ``RealPodControl`` in ``controller_utils.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Protocol

@@ -3,8 +3,6 @@
 See: upstream ``pkg/api/v1/pod`` (UpdatePodCondition) and ``pkg/util/pod`` (PatchPodStatus).
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Any
 

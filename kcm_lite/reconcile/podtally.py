@@ -3,8 +3,6 @@
 See: chapter *ReplicaSet in depth*.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping
 from datetime import datetime

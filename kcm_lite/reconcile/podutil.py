@@ -3,8 +3,6 @@
 See: chapter *ReplicaSet in depth*; upstream ``pkg/api/v1/pod`` and ``controller_utils.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime
 

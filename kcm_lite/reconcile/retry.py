@@ -1,7 +1,5 @@
 """Retry conflicting writes and failed syncs. See: upstream ``client-go/util/retry``."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Hashable, Iterable
 from contextlib import suppress
 from typing import TypeVar

@@ -10,8 +10,6 @@ version. We accept both, so that a revision in the other form replaces no pod.
 See: upstream ``pkg/controller/history``.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any

@@ -3,8 +3,6 @@
 See: upstream ``k8s.io/endpointslice/util``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
 from functools import lru_cache

@@ -5,8 +5,6 @@
 See: chapter *ReplicaSet in depth*; upstream ``slowStartBatch``.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 

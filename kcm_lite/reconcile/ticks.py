@@ -5,8 +5,6 @@ every 20 s. Most scans find no changes. In kcm-lite, such a loop sleeps until it
 runs at the next multiple of its period, exactly when upstream's loop would.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from asyncio import TimerHandle

@@ -6,8 +6,6 @@ See: chapter *Scale-down: which pod is deleted first*; upstream ``controller.Act
 and ``getPodsToDelete``.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence

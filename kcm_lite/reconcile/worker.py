@@ -5,8 +5,6 @@
 See: chapter *The work queue*, section *Workers*; ``processNextWorkItem`` in upstream's controllers.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Hashable
 from typing import TypeVar

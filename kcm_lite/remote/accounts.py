@@ -3,8 +3,6 @@
 See: upstream ``pkg/controller/client_builder_dynamic.go``.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Choose the content type of a response, and decode its objects."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kcm_lite.api.codec.serial import decode

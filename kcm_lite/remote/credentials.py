@@ -3,8 +3,6 @@
 See: client-go ``plugin/pkg/client/auth/exec`` and ``transport/token_source.go``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -3,8 +3,6 @@
 See: client-go ``discovery`` and ``restmapper``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Iterator

@@ -3,8 +3,6 @@
 See: upstream ``pkg/controller/podautoscaler/metrics`` and ``k8s.io/metrics/pkg/client``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from datetime import UTC, datetime

@@ -3,8 +3,6 @@
 See: ``golang.org/x/net/http/httpproxy``.
 """
 
-from __future__ import annotations
-
 import os
 
 from yarl import URL

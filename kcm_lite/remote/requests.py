@@ -1,7 +1,5 @@
 """Convert API requests to HTTP requests: method, path, query and body."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 from urllib.parse import quote
 

@@ -1,7 +1,5 @@
 """Convert API server error responses to the exceptions that controllers handle."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -8,8 +8,6 @@ Objects preserve fields that their classes do not define (``unknown_fields``), s
 drops data.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import random

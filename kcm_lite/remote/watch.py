@@ -1,7 +1,5 @@
 """A watch over HTTP. Each event is one line of JSON, and several may arrive in one chunk."""
 
-from __future__ import annotations
-
 from asyncio import sleep
 from collections.abc import Awaitable, Callable
 from contextlib import AbstractContextManager

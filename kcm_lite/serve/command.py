@@ -1,7 +1,5 @@
 """The ``kcm-lite serve`` command: start a cluster and its HTTP API, and write a kubeconfig."""
 
-from __future__ import annotations
-
 import asyncio
 import shlex
 from collections.abc import Callable, Mapping, Sequence

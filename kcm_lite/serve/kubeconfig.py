@@ -3,8 +3,6 @@
 An existing file is replaced or removed only if ``kcm-lite serve`` wrote it.
 """
 
-from __future__ import annotations
-
 import re
 import tempfile
 from base64 import b64encode

@@ -8,8 +8,6 @@ See: upstream ``kubectl/pkg/cmd/apply``, and ``CreateThreeWayMergePatch`` of
 ``k8s.io/apimachinery/pkg/util/strategicpatch``.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence

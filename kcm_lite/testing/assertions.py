@@ -12,8 +12,6 @@ points to the calling line in your test. An assertion that passes without eviden
 which is a record of the logger ``kcm_lite.sim``, and appears in pytest's summary.
 """
 
-from __future__ import annotations
-
 import math
 import re
 import time

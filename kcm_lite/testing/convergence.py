@@ -1,7 +1,5 @@
 """Judge a whole cluster by the rules that `Cluster.wait` has for one workload."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

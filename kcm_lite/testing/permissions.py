@@ -6,8 +6,6 @@ Each request is then judged by those that existed at its time: a RoleBinding tha
 its Role is rejected, as on a cluster, even though the Role exists in the end.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kcm_lite.api.errors import NotFound

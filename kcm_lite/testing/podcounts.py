@@ -1,7 +1,5 @@
 """Count a workload's total and available pods over the course of a simulation."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kcm_lite.sim.cluster import Cluster

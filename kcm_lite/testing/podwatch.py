@@ -8,8 +8,6 @@
 >>> assert pods.lowest >= 6
 """
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time

@@ -4,8 +4,6 @@
 ...     subprocess.run(["kubectl", f"--kubeconfig={cluster.kubeconfig}", "get", "pods"])
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path

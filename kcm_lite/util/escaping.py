@@ -3,8 +3,6 @@
 See: upstream ``cli-runtime/pkg/printers/terminal.go``.
 """
 
-from __future__ import annotations
-
 import re
 
 # Control characters except tab and newline, Unicode line breaks, and text direction controls.

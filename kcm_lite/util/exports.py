@@ -5,8 +5,6 @@ read the same one. Importing the names eagerly would load the whole package and 
 dependencies for a program that needs only one module.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import sys

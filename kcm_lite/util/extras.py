@@ -3,8 +3,6 @@
 kcm-lite is not on PyPI, so the command names the path or URL that this copy came from.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shlex

@@ -1,7 +1,5 @@
 """Write output files and streams without overwriting the user's data, and describe file errors."""
 
-from __future__ import annotations
-
 import errno
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Keep simulated code off the network, where it would be neither repeatable nor harmless."""
 
-from __future__ import annotations
-
 import socket
 import sys
 import threading

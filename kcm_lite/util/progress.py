@@ -1,7 +1,5 @@
 """A progress line for long computations."""
 
-from __future__ import annotations
-
 from typing import TextIO
 
 

@@ -1,7 +1,5 @@
 """Recognize the reader's manager, which they can export under any name."""
 
-from __future__ import annotations
-
 import sys
 
 

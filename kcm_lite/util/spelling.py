@@ -1,7 +1,5 @@
 """Find the word that a user probably meant. Each function returns "" if none is close enough."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from difflib import get_close_matches
 

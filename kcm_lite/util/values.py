@@ -3,8 +3,6 @@
 Neither library is imported here. A program that has not imported NumPy has none of its values.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from collections.abc import Callable, Mapping, MutableMapping

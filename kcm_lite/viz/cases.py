@@ -1,7 +1,5 @@
 """Figures and short text summaries for the scenarios in the case library."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

@@ -4,8 +4,6 @@ This module does not use the plotly Python package, which is unavailable in the 
 `kcm_lite.viz.plots` returns the same figures as plotly objects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 

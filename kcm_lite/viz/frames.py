@@ -1,7 +1,5 @@
 """Convert a trace to pandas data frames. Times are seconds since the start of the run."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pandas as pd

@@ -1,7 +1,5 @@
 """Draw the ownership graph, with an arrow from each dependent up to its owners."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import plotly.graph_objects as go

@@ -1,7 +1,5 @@
 """Plot leader election over time, including periods with no leader or with split brain."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 import plotly.graph_objects as go

@@ -1,7 +1,5 @@
 """A progress bar for long computations, shown only in notebooks and terminals."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Callable, Iterator

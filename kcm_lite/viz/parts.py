@@ -1,7 +1,5 @@
 """The parts that figures are built from, as plotly.js JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

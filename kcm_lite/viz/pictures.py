@@ -1,7 +1,5 @@
 """The figures of a run with their captions. Figures without data are omitted."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from typing import Any, NamedTuple

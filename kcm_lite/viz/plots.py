@@ -3,8 +3,6 @@
 These functions wrap `kcm_lite.viz.figures` to accept pandas data frames and return plotly figures.
 """
 
-from __future__ import annotations
-
 import pandas as pd
 import plotly.graph_objects as go
 

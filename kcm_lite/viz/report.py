@@ -3,8 +3,6 @@
 The report embeds plotly.js, so it works offline.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Sequence
 from html import escape

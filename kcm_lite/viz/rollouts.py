@@ -1,7 +1,5 @@
 """Plot a rollout: the replica counts of its ReplicaSets, its availability and each pod's state."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any
 

@@ -4,8 +4,6 @@ This module needs no additional packages, so it also works in the browser. `kcm_
 returns the same data as data frames.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 

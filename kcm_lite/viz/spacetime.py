@@ -4,8 +4,6 @@ Each component has a lane, and each step is a numbered arrow. Time runs downward
 scale, because one diagram can span both milliseconds and minutes; the axis shows each step's time.
 """
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass

@@ -22,8 +22,6 @@ The function's result must depend only on its arguments. If it needs random numb
 the grid and create the generator inside the function.
 """
 
-from __future__ import annotations
-
 import inspect
 import itertools
 import math
@@ -33,6 +31,7 @@ import pickle
 import sys
 import time
 import warnings
+from annotationlib import Format
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import BrokenExecutor, Executor, Future, as_completed, wait
 from contextlib import suppress
@@ -191,7 +190,7 @@ def check_points(fn: Callable[..., Any], points: Iterable[Point]) -> None:
     if not callable(fn):
         raise BadInput([Problem("fn", f"got {show(fn)}, want a function")])
     try:
-        signature = inspect.signature(fn)
+        signature = inspect.signature(fn, annotation_format=Format.FORWARDREF)
     except ValueError:
         return  # some C functions have no signature
     for names in dict.fromkeys(tuple(point) for point in points):

@@ -1,7 +1,5 @@
 """Make a figure that is written with plotly alone follow JupyterLab's theme, as ours do."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import plotly.io as pio

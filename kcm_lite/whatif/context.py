@@ -1,7 +1,5 @@
 """What the checks and the reports know about a run's input, and the simulation does not need."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import NamedTuple
 

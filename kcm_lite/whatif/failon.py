@@ -1,7 +1,5 @@
 """Turn the values of ``--fail-on`` into the checks that decide the exit code."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kcm_lite.sim.input.check import BadInput, Problem

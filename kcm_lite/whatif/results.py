@@ -1,7 +1,5 @@
 """The results of a run, as the text, JSON and HTML reports present them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from typing import Any
 

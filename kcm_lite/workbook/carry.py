@@ -6,8 +6,6 @@ changes. If both had changed the same line, it would have the reader's text, as 
 book had dropped the cell, or no longer called ``connect``, the edit would be an `Obstacle`.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress

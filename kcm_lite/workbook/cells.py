@@ -1,7 +1,5 @@
 """Find and parse the notebooks of the first part. A reader's then go through `recognition`."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

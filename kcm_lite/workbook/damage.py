@@ -5,8 +5,6 @@ in, the reader's edits would silently be gone. But an unrelated file must not st
 we use what is left of the file, its name, and what it was before.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Sequence

@@ -4,8 +4,6 @@ In a plain cell, ``sys.path.append("lib")`` lets the next line ``import helper``
 cell, that import moves to the top of the module's file, where it fails.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 

@@ -8,8 +8,6 @@ commits after the release a7e47658 have ``after-a7e47658``, up to and including 
 That stamp means the current edition until the next release is recorded, and that release afterward.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Collection, Iterable, Sequence

@@ -1,7 +1,5 @@
 """Apply a reader's edits to the book's cells, and find the edits that the package loses."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence

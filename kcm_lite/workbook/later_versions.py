@@ -9,8 +9,6 @@ The reader then rewords the line, and asks again. Merging from the book's text w
 wordings, so the merge starts from the earlier text of the edit that the later version has.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace

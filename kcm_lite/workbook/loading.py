@@ -5,8 +5,6 @@ The loaded notebook has the book's text in that exercise, so the result has both
 notebooks have an edit to one cell, the loaded one wins. Moving or deleting a cell is an edit too.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable
 from difflib import SequenceMatcher

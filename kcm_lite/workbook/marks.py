@@ -1,7 +1,5 @@
 """Give a replaced definition the new docstrings, so that only the changes to code are marked."""
 
-from __future__ import annotations
-
 import ast
 
 from kcm_lite.workbook.modules import Definition, Statement

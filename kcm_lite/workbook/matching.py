@@ -4,8 +4,6 @@ That is a cell's ID, then a blank's directive, and then an unedited cell's shape
 known by the names that it defines, its words and its neighbors. Any other cell is the reader's own.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from itertools import accumulate

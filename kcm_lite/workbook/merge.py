@@ -1,7 +1,5 @@
 """Carry a reader's edit over to another version of the same cell."""
 
-from __future__ import annotations
-
 from ast import PyCF_ALLOW_TOP_LEVEL_AWAIT
 from difflib import SequenceMatcher
 from functools import lru_cache

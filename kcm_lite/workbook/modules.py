@@ -1,7 +1,5 @@
 """Assemble exported cells into modules, in which a later definition replaces an earlier one."""
 
-from __future__ import annotations
-
 import ast
 import copy
 import re

@@ -16,8 +16,6 @@ A draft need not be valid Python, so this module works on text. The site shows d
 has loaded, so ``tools/kcm_book/web/work/moves.mjs`` applies the same table by the same rules.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from functools import partial

@@ -12,8 +12,6 @@ run the package's code or change its objects, such as ``SUPPORTED.add("suspend")
 barriers, statements also keep their order if one binds a name that the other binds or evaluates.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass

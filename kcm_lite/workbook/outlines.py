@@ -4,8 +4,6 @@
 notebooks. In those of the releases, an ID alone stands for the last entry with that ID.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from functools import lru_cache

@@ -9,8 +9,6 @@ the saved one with the same text. VS Code also sends a handle, which from then o
 cell after an edit. Anything else is an assumption, which `Page.run` returns for the reader.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass, replace
 from itertools import count

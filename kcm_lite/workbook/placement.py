@@ -6,8 +6,6 @@ module therefore compares the place of each line with the place that it had befo
 It cannot tell what a line means, because it does not know what the called functions do.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections import Counter

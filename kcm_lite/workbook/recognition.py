@@ -5,8 +5,6 @@ and nb-clean has removed its tags and its stamp. Its `Reading` has the book's ID
 again, with the text that is in the file, and only the blank counts as edited.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Find out which of the package's definitions use which others, without running them."""
 
-from __future__ import annotations
-
 import ast
 import symtable
 from collections.abc import Iterable, Iterator, Mapping

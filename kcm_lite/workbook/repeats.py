@@ -5,8 +5,6 @@ For example, chapter 2 defines ``parse_flags`` twice, and the reader changes a d
 This module therefore compares the reader's two edits, and ignores where their lines are.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from difflib import SequenceMatcher, get_close_matches

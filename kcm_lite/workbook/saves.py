@@ -4,8 +4,6 @@ Jupyter empties the file, and then writes it again. A reader who presses Ctrl+S 
 a cell would otherwise be told that their notebook is damaged.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Callable

@@ -4,8 +4,6 @@ Line breaks, quotation marks and the order of adjacent imports do not count. Sha
 they must be the same in each version of Python, which `ast.dump` is not.
 """
 
-from __future__ import annotations
-
 import ast
 import hashlib
 import re

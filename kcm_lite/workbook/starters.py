@@ -1,7 +1,5 @@
 """The text from which a feature starts: the reader's versions of the functions that it replaces."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -6,8 +6,6 @@ checkpoint is ignored, and the third file is listed as skipped. No name from an 
 as a path.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """The reader's cells of all chapters, from which every run and every download starts."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass, field, replace
 

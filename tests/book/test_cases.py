@@ -1,7 +1,5 @@
 """Public bug reports and questions with known answers: the scenarios of ``book/cases``."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cache
 from pathlib import Path

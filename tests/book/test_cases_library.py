@@ -4,8 +4,6 @@ The two about leader election, LE-CRASH-SKEW and LE-RENEW-DEADLINE, need several
 ``tests/package/sim/manager/test_replicas.py``.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from kcm_lite.api.errors import Invalid

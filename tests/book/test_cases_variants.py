@@ -1,7 +1,5 @@
 """The rules behind the cases, with other numbers: each expected value comes from a formula."""
 
-from __future__ import annotations
-
 import math
 from itertools import pairwise
 from typing import Any

@@ -1,7 +1,5 @@
 """Limitations listed in book/reference/deviations.md. If you remove one, update that page too."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 import pytest

@@ -1,7 +1,5 @@
 """What particular pages must say. The rules for all pages are in kcm_book/style/."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

@@ -3,8 +3,6 @@
 python -m tests.compat.released_files releases/files.json.gz
 """
 
-from __future__ import annotations
-
 import contextlib
 import gzip
 import io

@@ -1,7 +1,5 @@
 """Scenario files, and scripts that read ``--json`` from a released state still work."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from typing import Any

@@ -17,12 +17,16 @@ pytestmark = pytest.mark.slow
 REPLICASET = "kubernetes/09_replicaset_in_depth.ipynb"
 ENDPOINTS = "kubernetes/25_endpoints.ipynb"
 VOLUMES = "kubernetes/26_volumes.ipynb"
+INFORMERS = "0.17.0-91c55b3e/kubernetes/07_informers.ipynb"
 COMMAND = "kcm-lite migrate-notebooks"
 NOTEBOOKS = chosen(
     (f"{stored.parent.name}/{name}" for stored in STORED for name in names_in(stored)),
     usual=[
-        f"0.15.3-3ea6caea/{name}"
-        for name in (ENDPOINTS, VOLUMES, "reference/all_52_controllers.ipynb")
+        *(
+            f"0.15.3-3ea6caea/{name}"
+            for name in (ENDPOINTS, VOLUMES, "reference/all_52_controllers.ipynb")
+        ),
+        INFORMERS,
     ],
 )
 
@@ -48,7 +52,7 @@ def test_a_stored_notebook_runs(case, tmp_path):
     notebook = read(path)
     solve_exercises(notebook)
     execute(notebook, cwd=path.parent)
-    if name == VOLUMES:  # a cell that differs from the package would say so
+    if name == VOLUMES or case == INFORMERS:  # a cell that differs from the package would say so
         assert [printed(c) for c in notebook.cells if c.source.startswith("#|") and c.outputs] == []
 
 

@@ -1,7 +1,5 @@
 """Virtual time, tested as a sceptic would: ties, drift, nesting, limits, cancellation, crashes."""
 
-from __future__ import annotations
-
 import asyncio
 import contextvars
 import gc

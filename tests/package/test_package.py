@@ -1,7 +1,5 @@
 """The face of the package: what ``import kcm_lite`` gives and costs, and what ships with it."""
 
-from __future__ import annotations
-
 import ast
 import subprocess
 import sys
@@ -47,9 +45,7 @@ def test_an_unknown_name_is_an_error() -> None:
 
 
 def test_an_import_loads_nothing_but_the_package_itself() -> None:
-    allowed = (
-        "import __future__, collections.abc, importlib.machinery, os, re, sys, types, warnings"
-    )
+    allowed = "import collections.abc, importlib.machinery, os, re, sys, types, warnings"
     program = f"{allowed}; sys.path.insert(0, {str(ROOT)!r}); old = {{*sys.modules}}"
     loaded = python(f"{program}; import kcm_lite; print(*{{*sys.modules}} - old)", "-I", "-S")
     assert {*loaded.split()} == {"kcm_lite", "kcm_lite.util", "kcm_lite.util.exports"}

@@ -1,7 +1,5 @@
 """What the tests of the API server share: objects, and a server that tells what it does."""
 
-from __future__ import annotations
-
 import random
 from typing import Any
 

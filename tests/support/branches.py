@@ -3,8 +3,6 @@
 Tracing makes a test slower, even in code that is not measured.
 """
 
-from __future__ import annotations
-
 import importlib
 import os
 import pkgutil

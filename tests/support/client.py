@@ -1,7 +1,5 @@
 """A small server behind the client's Transport protocol, with faults to order."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from typing import Any

@@ -1,7 +1,5 @@
 """A cluster whose controllers record metrics."""
 
-from __future__ import annotations
-
 import random
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A short trace with one record of each type."""
 
-from __future__ import annotations
-
 from kcm_lite.trace import (
     ApiWrite,
     Decision,

@@ -1,7 +1,5 @@
 """Deployments and ReplicaSets in the middle of a rollout."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import Any
 

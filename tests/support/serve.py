@@ -1,7 +1,5 @@
 """An API server behind HTTP, in the test's own process."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 import json

@@ -1,7 +1,5 @@
 """``kcm-lite serve`` in a process of its own, and programs that talk to it."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

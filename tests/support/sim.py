@@ -1,7 +1,5 @@
 """Scenarios and a fake terminal for the tests of the simulator."""
 
-from __future__ import annotations
-
 import io
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Which code is folded on the site, and how each fold is labelled."""
 
-from __future__ import annotations
-
 import pytest
 
 from kcm_book.pages.folding import summary

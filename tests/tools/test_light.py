@@ -1,7 +1,5 @@
 """What the site leaves out of the theme, and what it must not."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """Python in the reader's browser: its files from sources that the test makes, and cells."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import logging

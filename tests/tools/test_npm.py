@@ -1,7 +1,5 @@
 """Packages for the site, from a registry that the test serves itself."""
 
-from __future__ import annotations
-
 import base64
 import functools
 import hashlib

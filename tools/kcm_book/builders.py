@@ -3,8 +3,6 @@
 These are messages and not warnings, so that a build with ``-W`` still completes.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager

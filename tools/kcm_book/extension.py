@@ -1,7 +1,5 @@
 """Register the extension's parts with Sphinx."""
 
-from __future__ import annotations
-
 import atexit
 import gc
 import os

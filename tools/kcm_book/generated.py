@@ -3,8 +3,6 @@
 This module imports nothing from the package, because importing that reads a generated file.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Say which pages the tools maintain. They leave an author's ordinary pages as they are."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

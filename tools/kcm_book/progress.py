@@ -1,7 +1,5 @@
 """Progress messages for ``make book``, which turns off Sphinx's own line for every file."""
 
-from __future__ import annotations
-
 from sphinx.application import Sphinx
 
 

@@ -1,7 +1,5 @@
 """Read the old addresses of pages, for the build and for ``make style``."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import yaml

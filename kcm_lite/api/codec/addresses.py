@@ -7,8 +7,6 @@ still reads as decimal in some places.
 See: Go ``net/netip`` and ``net/url``, and k8s.io/utils ``net`` (``ParseIPSloppy``).
 """
 
-from __future__ import annotations
-
 import re
 from ipaddress import (
     IPv4Address,

@@ -1,7 +1,5 @@
 """Split a YAML file into documents, and find the line numbers of documents and fields."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 This covers the kinds without a class, and the parts of other kinds that are kept as raw JSON.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache

@@ -15,8 +15,6 @@ type, such as ``containers=2!:[]Container@name^name;required``. Only the name is
 A row starts with ``@atomic`` if the struct can only be replaced as a whole.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

@@ -7,8 +7,6 @@ Service, and is replaced in an EndpointSlice.
 See: k8s.io/apimachinery ``pkg/util/strategicpatch`` (LookupPatchMeta).
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The encodings of keys, certificates and signatures. They need no cryptography library."""
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import b64decode, urlsafe_b64encode

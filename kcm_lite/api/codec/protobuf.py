@@ -1,7 +1,5 @@
 """The protobuf wire format: numbered fields that hold an integer or bytes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -3,8 +3,6 @@
 Stored objects and the API server's responses keep their values.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

@@ -3,8 +3,6 @@
 See: `kcm_lite.api.codec.serial`, which decodes whole objects.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from collections.abc import Callable, Iterable, Mapping

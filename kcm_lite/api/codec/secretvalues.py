@@ -1,7 +1,5 @@
 """Hide the values of known Secrets wherever they appear in a string."""
 
-from __future__ import annotations
-
 import json
 import re
 from base64 import b64decode, b64encode

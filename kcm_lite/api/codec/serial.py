@@ -4,8 +4,6 @@ Decoding checks types strictly and reports the path of any invalid field. Each t
 encoder are built once from its fields. See: k8s.io/apimachinery ``pkg/runtime/serializer/json``.
 """
 
-from __future__ import annotations
-
 import json
 import types
 import typing

@@ -9,8 +9,6 @@ document is still valid, but ``metadata`` is null, and the next key starts with 
 Such spaces are fine in a string, including a block scalar, so the parser decides where they are.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 

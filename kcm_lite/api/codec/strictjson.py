@@ -1,7 +1,5 @@
 """Parse JSON as the API server does, where Python's parser is more permissive than Go's."""
 
-from __future__ import annotations
-
 import json
 import math
 import re

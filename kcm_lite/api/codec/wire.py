@@ -1,7 +1,5 @@
 """Encode and decode objects like a real API server, with Go's empty fields and error messages."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any

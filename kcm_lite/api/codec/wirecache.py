@@ -10,8 +10,6 @@ each call of ``history``. The next version shares most of its parts::
 Callers get a deep copy of the remembered parts, so they are free to change it.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any, NamedTuple
 

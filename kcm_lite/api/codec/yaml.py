@@ -4,8 +4,6 @@ Parsing follows ``kubectl apply`` (see `yamlreader`), except that duplicate keys
 rejected. Errors include the file name, document number and line number.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sys

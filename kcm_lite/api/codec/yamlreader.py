@@ -5,8 +5,6 @@ anchors can be redefined, merge keys (``<<``) are applied in document order, and
 is rejected before it is expanded. PyYAML is imported lazily.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 import re

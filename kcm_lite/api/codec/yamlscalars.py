@@ -4,8 +4,6 @@
 ``resolve`` in go.yaml.in/yaml/v2, followed by the JSON conversion in sigs.k8s.io/yaml.
 """
 
-from __future__ import annotations
-
 import re
 import struct
 from functools import lru_cache

@@ -3,8 +3,6 @@
 See: k8s.io/apiextensions-apiserver ``pkg/apiserver/schema`` (listtype, objectmeta).
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Iterator, Mapping

@@ -3,8 +3,6 @@
 See: k8s.io/kube-openapi ``pkg/validation/strfmt``.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from calendar import monthrange

@@ -3,8 +3,6 @@
 See: k8s.io/apiextensions-apiserver ``pkg/controller/openapi``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -7,8 +7,6 @@ The binding wraps the C++ library. This module makes up for its differences from
 of classes and groups, ``\\C``, and matches that are empty or begin inside a character.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 import warnings

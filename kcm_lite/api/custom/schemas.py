@@ -3,8 +3,6 @@
 See: k8s.io/apiextensions-apiserver ``pkg/apiserver/schema``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 See: k8s.io/apiextensions-apiserver ``pkg/apis/apiextensions/validation``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kcm_lite.api.custom.extensions import validate_embedded

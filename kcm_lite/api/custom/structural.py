@@ -4,8 +4,6 @@ Pruning, defaulting and server-side apply depend on that.
 See: k8s.io/apiextensions-apiserver ``pkg/apiserver/schema`` (validation.go, complete.go).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kcm_lite.api.custom.patterns import syntax_error

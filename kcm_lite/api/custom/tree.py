@@ -3,8 +3,6 @@
 See: k8s.io/apiserver ``pkg/cel/common`` (CorrelatedObject).
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

@@ -4,8 +4,6 @@ An update is ratcheted: a value that it leaves unchanged is accepted even if the
 stricter. See: k8s.io/kube-openapi ``pkg/validation/validate``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from decimal import Decimal
 from typing import Any

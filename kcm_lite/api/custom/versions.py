@@ -5,8 +5,6 @@ version lacks.
 See: k8s.io/apiextensions-apiserver ``pkg/apiserver/customresource_handler.go``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, TypeVar, cast

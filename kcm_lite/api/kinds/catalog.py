@@ -3,8 +3,6 @@
 This is the only list of them. The scheme, API discovery and manifest checks all derive from it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 

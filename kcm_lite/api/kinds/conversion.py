@@ -4,8 +4,6 @@ A custom resource only loses the fields that the requested version lacks. For Ev
 HorizontalPodAutoscalers, fields are converted too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

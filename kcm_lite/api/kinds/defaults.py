@@ -4,8 +4,6 @@ Each function returns the same instance if no defaults are needed.
 See: kubernetes ``pkg/apis/*/v1/defaults.go`` and ``conversion.go``.
 """
 
-from __future__ import annotations
-
 import functools
 import operator
 import re

@@ -3,8 +3,6 @@
 Upstream keeps them in a global. Here, one process can run API servers of different versions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from contextvars import ContextVar

@@ -3,8 +3,6 @@
 See: k8s.io/apimachinery ``pkg/api/meta`` (RESTMapper) and k8s.io/client-go ``restmapper``.
 """
 
-from __future__ import annotations
-
 import weakref
 from collections.abc import Iterator
 from functools import cache

@@ -3,8 +3,6 @@
 See: k8s.io/apiserver ``pkg/warning``.
 """
 
-from __future__ import annotations
-
 import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -3,8 +3,6 @@
 Their fields hold plain lists and dictionaries, as in a manifest, and are None if they are not set.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar
 

@@ -1,7 +1,5 @@
 """The release that request bodies are checked against, and how the user can select another."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar

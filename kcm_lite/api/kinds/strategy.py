@@ -7,8 +7,6 @@ A kind's strategy is built from its registered rules. For a create, the API serv
 See: kubernetes ``pkg/registry`` and k8s.io/apiserver ``pkg/registry/rest``.
 """
 
-from __future__ import annotations
-
 import pkgutil
 from collections.abc import Callable, Iterator, MutableMapping
 from functools import cache

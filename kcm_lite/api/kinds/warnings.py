@@ -3,8 +3,6 @@
 See: kubernetes ``pkg/api/pod/warnings.go`` and the strategies below ``pkg/registry``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The number of pods that a PodDisruptionBudget requires."""
 
-from __future__ import annotations
-
 from kcm_lite.api.intstr import get_scaled_value_from_int_or_percent
 from kcm_lite.api.policy import PodDisruptionBudget
 

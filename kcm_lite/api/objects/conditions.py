@@ -3,8 +3,6 @@
 Some controllers set conditions themselves, because their rules for timestamps differ.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 from typing import Protocol

@@ -1,7 +1,5 @@
 """Compare untyped values as JSON does. In Python, ``True == 1`` and ``False == 0``."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -6,8 +6,6 @@ replaces maps and lists with versions that raise an error when modified. They co
 and unpack like ordinary dicts and lists, and their copies are mutable.
 """
 
-from __future__ import annotations
-
 import itertools
 import operator
 import typing

@@ -4,8 +4,6 @@ API objects are immutable and shared. For example, 10,000 pods from one template
 spec, so its defaults and validation errors need to be computed only once.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable
 from functools import wraps

@@ -4,8 +4,6 @@ Field selectors use dotted paths, CRD printer columns use JSONPath, and scenario
 their own. Each is parsed into steps, which `follow` takes.
 """
 
-from __future__ import annotations
-
 import json
 import operator
 import re

@@ -5,8 +5,6 @@ Admission uses it to charge for a write, and the ResourceQuota controller to rec
 See: upstream ``pkg/quota/v1/evaluator/core``.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from datetime import datetime

@@ -4,8 +4,6 @@
 that reads or hashes raw fields needs no second case.
 """
 
-from __future__ import annotations
-
 from functools import cache, partial
 from typing import Any, TypeVar
 

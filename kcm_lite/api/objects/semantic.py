@@ -4,8 +4,6 @@ Only the field table can tell a quantity from a string that looks like one, such
 See: k8s.io/apimachinery ``pkg/api/equality`` (``Semantic.DeepEqual``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ Only PersistentVolumeClaims (PVCs) have a class. The other kinds are untyped, so
 ``extra``. See: k8s.io/component-helpers ``storage/volume`` and ``storage/ephemeral``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, TypeVar
 

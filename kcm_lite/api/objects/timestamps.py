@@ -1,7 +1,5 @@
 """Date arithmetic on values from API objects, which may be as large as their types allow."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 _NANOSECONDS = 10**9

@@ -3,8 +3,6 @@
 See: upstream ``pkg/printers/internalversion/printers.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ See: upstream ``pkg/printers/internalversion/printers.go``, and ``tableconvertor
 k8s.io/apiextensions-apiserver.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Any, NamedTuple

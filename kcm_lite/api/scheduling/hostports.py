@@ -3,8 +3,6 @@
 See: the scheduler's plugin ``NodePorts``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ Two pods are co-located if their nodes have the same value for the ``topologyKey
 See: the scheduler's plugin ``InterPodAffinity``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ An invalid term matches no nodes.
 See: k8s.io/component-helpers ``scheduling/corev1/nodeaffinity``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 

@@ -3,8 +3,6 @@
 See: k8s.io/kubernetes ``pkg/apis/scheduling``.
 """
 
-from __future__ import annotations
-
 PRIORITY_CLASS = "scheduling.k8s.io/v1", "PriorityClass"
 
 DEFAULT_POLICY = "PreemptLowerPriority"

@@ -7,8 +7,6 @@ that starts after them.
 See: k8s.io/component-helpers ``resource`` and the scheduler's plugin ``NodeResourcesFit``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 See: k8s.io/api ``core/v1/toleration.go`` and the scheduler's plugin ``TaintToleration``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kcm_lite.api.core import Taint, Toleration

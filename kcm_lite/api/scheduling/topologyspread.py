@@ -6,8 +6,6 @@ With ``ScheduleAnyway``, a constraint only affects the scores of nodes.
 See: the scheduler's plugin ``PodTopologySpread``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 import msgspec

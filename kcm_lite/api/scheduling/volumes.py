@@ -5,8 +5,6 @@
 See: chapter *Volumes*; upstream ``k8s.io/component-helpers/storage/volume``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kcm_lite.api.core import PersistentVolumeClaim

@@ -5,8 +5,6 @@ measured in bytes.
 See: k8s.io/apimachinery ``pkg/util/validation`` and ``pkg/api/validate/content``.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 

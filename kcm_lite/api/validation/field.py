@@ -3,8 +3,6 @@
 See: k8s.io/apimachinery ``pkg/util/validation/field``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any, TypeVar
 

@@ -3,8 +3,6 @@
 See: k8s.io/apimachinery ``pkg/api/validation`` and ``apis/meta/v1/validation``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import lru_cache
 from typing import Any, TypeVar

@@ -6,8 +6,6 @@ checks do not depend on ``fieldValidation``.
 See: ``sigs.k8s.io/structured-merge-diff`` (``typed/validate.go``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -10,8 +10,6 @@ are converted to the manager's version before they are compared.
 See: k8s.io/apimachinery ``pkg/util/managedfields`` and ``sigs.k8s.io/structured-merge-diff``.
 """
 
-from __future__ import annotations
-
 import json
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping

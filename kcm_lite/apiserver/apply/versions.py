@@ -3,8 +3,6 @@
 See: k8s.io/apimachinery ``pkg/util/managedfields/internal/versionconverter.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The permission that a request needs. See: k8s.io/apiserver ``pkg/endpoints/request``."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from urllib.parse import unquote

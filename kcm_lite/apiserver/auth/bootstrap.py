@@ -1,7 +1,5 @@
 """The roles and bindings that every cluster has. ``tools/default_roles.py`` records them."""
 
-from __future__ import annotations
-
 import json
 import random
 from importlib.resources import files

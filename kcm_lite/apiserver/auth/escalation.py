@@ -3,8 +3,6 @@
 See: kubernetes ``pkg/registry/rbac``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import product
 

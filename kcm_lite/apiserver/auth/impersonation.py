@@ -3,8 +3,6 @@
 See: k8s.io/apiserver ``pkg/endpoints/filters/impersonation``.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.errors import BadRequest
 from kcm_lite.apiserver.auth.rbac import Attributes, require
 from kcm_lite.apiserver.auth.users import (

@@ -3,8 +3,6 @@
 See: kubernetes ``plugin/pkg/auth/authorizer/rbac`` and ``pkg/registry/rbac/validation``.
 """
 
-from __future__ import annotations
-
 import html
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple

@@ -3,8 +3,6 @@
 See: kubernetes ``pkg/registry/authentication`` and ``pkg/registry/authorization``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

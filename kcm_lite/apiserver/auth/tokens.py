@@ -6,8 +6,6 @@ signed with HMAC, and the administrator's token is the key. They expire by the c
 See: kubernetes ``pkg/serviceaccount`` and ``pkg/registry/core/serviceaccount/storage``.
 """
 
-from __future__ import annotations
-
 import hmac
 import json
 import random

@@ -1,7 +1,5 @@
 """The identity of a client. See: k8s.io/apiserver ``pkg/authentication``."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 

@@ -4,8 +4,6 @@ They are admission plugins, so they see the same object whether it came from a c
 patch or a server-side apply. Requests from inside the process have no user, and are exempt.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.golang import quote
 from kcm_lite.api.kinds.lookup import untyped
 from kcm_lite.api.meta import Object, OpenObject

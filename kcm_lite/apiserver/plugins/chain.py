@@ -3,8 +3,6 @@
 See: kubernetes ``pkg/kubeapiserver/options/plugins.go``.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import Cause, Forbidden
 from kcm_lite.api.golang import quote

@@ -8,8 +8,6 @@ prunes and defaults the object as a document, mutating admission changes that do
 second plugin validates and decodes it.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping
 from functools import partial

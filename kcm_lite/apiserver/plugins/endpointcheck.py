@@ -3,8 +3,6 @@
 Their strategies skip the slower checks, because they cannot tell a client from a controller.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.kinds.strategy import STRATEGIES, is_managed
 from kcm_lite.api.meta import Object

@@ -6,8 +6,6 @@ See: kubernetes ``pkg/registry/batch/job`` (``PrepareForCreate``) and ``pkg/api/
 (``dropDisabledFields``).
 """
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Callable, Mapping
 from functools import cache

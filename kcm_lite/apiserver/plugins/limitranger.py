@@ -3,8 +3,6 @@
 See: upstream ``plugin/pkg/admission/limitranger``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 from itertools import product

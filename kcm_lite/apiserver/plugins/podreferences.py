@@ -4,8 +4,6 @@ A simulation does without these plugins, because its input is often a single fil
 See: kubernetes ``plugin/pkg/admission/serviceaccount`` and ``runtimeclass``.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Mapping
 from typing import Any, cast

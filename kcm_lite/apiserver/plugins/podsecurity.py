@@ -3,8 +3,6 @@
 See: k8s.io/pod-security-admission ``admission``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple

@@ -4,8 +4,6 @@ Each check takes a pod in wire format, and yields the details of a violation.
 See: k8s.io/pod-security-admission ``policy``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any, NamedTuple
 

@@ -3,8 +3,6 @@
 See: kubernetes ``plugin/pkg/admission/priority``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -7,8 +7,6 @@ same result in every run.
 See: kubernetes ``pkg/registry/core/service/storage/alloc.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from ipaddress import IPv4Network
 from itertools import chain

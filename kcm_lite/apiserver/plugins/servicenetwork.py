@@ -3,8 +3,6 @@
 See: kubernetes ``pkg/controlplane/controller`` (``defaultservicecidr``, ``kubernetesservice``).
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Find the admission policies and CRD rules that apply to a request but are not run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from functools import partial
 from typing import Any

@@ -8,8 +8,6 @@ convert before you store anything.
 See: k8s.io/apiextensions-apiserver ``pkg/apiserver/customresource_handler.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import cast
 

@@ -3,8 +3,6 @@
 See: k8s.io/apiserver ``pkg/endpoints/discovery``.
 """
 
-from __future__ import annotations
-
 import hashlib
 from base64 import b64encode
 from collections.abc import Iterator

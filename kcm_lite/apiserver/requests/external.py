@@ -3,8 +3,6 @@
 The built-in controllers need none of this, so they call ``APIServer.handle`` directly.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any, NamedTuple

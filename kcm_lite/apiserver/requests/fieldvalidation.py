@@ -3,8 +3,6 @@
 See: k8s.io/apiserver ``pkg/endpoints/handlers/patch.go`` and apimachinery ``runtime/converter.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

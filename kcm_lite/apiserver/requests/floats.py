@@ -9,8 +9,6 @@ In Python, ``4 / 2`` is ``2.0``, and `json.dumps` keeps the point. Whether an AP
 - A custom resource is stored with ``2``, but its scale subresource cannot read a float.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any
 

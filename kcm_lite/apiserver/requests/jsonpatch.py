@@ -1,7 +1,5 @@
 """JSON patch (RFC 6902), with the leniency of the library that Kubernetes uses."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any

@@ -4,8 +4,6 @@ All pages of a list show the same snapshot, which is rebuilt by undoing later ch
 See: k8s.io/apiserver ``pkg/storage/continue.go``.
 """
 
-from __future__ import annotations
-
 import json
 from base64 import urlsafe_b64decode, urlsafe_b64encode
 from typing import ClassVar

@@ -1,7 +1,5 @@
 """Write without tracing, or without affecting the run's random sequence."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -5,8 +5,6 @@
 See: k8s.io/apiserver ``pkg/endpoints/request`` and ``pkg/endpoints/handlers``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Protocol

@@ -1,7 +1,5 @@
 """Status objects, which report an error or a success to a client."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

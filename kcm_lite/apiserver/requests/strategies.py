@@ -1,7 +1,5 @@
 """Choose the strategy for a request."""
 
-from __future__ import annotations
-
 import dataclasses
 from functools import partial
 from typing import Any

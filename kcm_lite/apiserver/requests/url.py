@@ -7,8 +7,6 @@
 See: k8s.io/apiserver ``pkg/endpoints/request``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 from urllib.parse import parse_qsl, unquote

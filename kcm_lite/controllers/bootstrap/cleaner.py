@@ -1,7 +1,5 @@
 """Delete bootstrap tokens when they expire."""
 
-from __future__ import annotations
-
 import math
 from contextlib import suppress
 

@@ -4,8 +4,6 @@ A joining node reads the ConfigMap before it can verify the API server's certifi
 for its token proves that the CA certificate in the ConfigMap is the cluster's.
 """
 
-from __future__ import annotations
-
 import hmac
 import re
 from collections.abc import Iterable

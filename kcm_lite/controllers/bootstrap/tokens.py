@@ -1,7 +1,5 @@
 """Read bootstrap tokens from their Secrets. See: ``k8s.io/cluster-bootstrap/util/secrets``."""
 
-from __future__ import annotations
-
 import math
 from base64 import b64decode
 from datetime import datetime

@@ -3,8 +3,6 @@
 See: upstream ``pkg/controller/certificates``.
 """
 
-from __future__ import annotations
-
 from kcm_lite.controllers.certificates.settings import DEFAULT_FILES, configured_signers, file_flags
 from kcm_lite.reconcile.lazy import LazyBuild, Trigger
 from kcm_lite.reconcile.loop import ControllerContext, Idle, Run

@@ -3,8 +3,6 @@
 Other CSRs wait for a person or another controller. See: upstream ``certificates/approver``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

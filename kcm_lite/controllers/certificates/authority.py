@@ -3,8 +3,6 @@
 See: upstream ``pkg/controller/certificates/authority``, and Go's ``x509.CreateCertificate``.
 """
 
-from __future__ import annotations
-
 import logging
 import warnings
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Delete old CSRs, once an hour. See: upstream ``pkg/controller/certificates/cleaner``."""
 
-from __future__ import annotations
-
 import warnings
 from base64 import b64decode
 from collections.abc import Iterator

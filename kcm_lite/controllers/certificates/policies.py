@@ -1,7 +1,5 @@
 """What each built-in signer accepts. See: upstream ``pkg/apis/certificates/helpers.go``."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 
 from cryptography import x509

@@ -1,7 +1,5 @@
 """What the certificate controllers share: a CSR's status, and the control loop over CSRs."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from importlib.util import find_spec

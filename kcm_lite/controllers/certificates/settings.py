@@ -1,7 +1,5 @@
 """The names and the flags that the controllers for CertificateSigningRequests share."""
 
-from __future__ import annotations
-
 from kcm_lite.reconcile.loop import ControllerContext
 
 AGENT, QUEUE = "certificate-controller", "certificate"

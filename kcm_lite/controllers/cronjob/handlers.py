@@ -3,8 +3,6 @@
 See: chapter *CronJob*; upstream ``pkg/controller/cronjob``.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kcm_lite.api.batch import CronJob, Job

@@ -3,8 +3,6 @@
 See: chapter *CronJob*; upstream ``pkg/controller/cronjob``.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 
 from kcm_lite.api.batch import SCHEDULED_AT, CronJob, Job, is_condition_true, is_job_finished

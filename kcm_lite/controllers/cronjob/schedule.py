@@ -5,8 +5,6 @@
 See: chapter *CronJob*; upstream ``pkg/controller/cronjob/utils.go``.
 """
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@
 See: chapter *CronJob*; upstream ``pkg/controller/cronjob``.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 from email.utils import format_datetime
 

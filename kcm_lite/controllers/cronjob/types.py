@@ -3,8 +3,6 @@
 See: chapter *CronJob*; upstream ``pkg/controller/cronjob`` (``ControllerV2``).
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

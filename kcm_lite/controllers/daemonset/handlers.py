@@ -3,8 +3,6 @@
 See: upstream ``daemon_controller.go``.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.apps import ControllerRevision, DaemonSet
 from kcm_lite.api.core import Node, Pod
 from kcm_lite.api.meta import controller_of, object_key

@@ -3,8 +3,6 @@
 See: upstream ``constructHistory`` and ``cleanupHistory``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import partial
 from typing import Any

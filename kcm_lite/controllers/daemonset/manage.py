@@ -3,8 +3,6 @@
 See: upstream ``podsShouldBeOnNode``, ``manage`` and ``syncNodes``.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Sequence
 from datetime import datetime

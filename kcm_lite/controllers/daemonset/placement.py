@@ -9,8 +9,6 @@ See: chapter *StatefulSet and DaemonSet*; upstream ``NodeShouldRunDaemonPod`` an
 ``pkg/controller/daemon/util``.
 """
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from kcm_lite.api.apps import DaemonSet, template_generation

@@ -8,8 +8,6 @@ surge, it creates the new pod first.
 See: chapter *StatefulSet and DaemonSet*; upstream ``pkg/controller/daemon/update.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

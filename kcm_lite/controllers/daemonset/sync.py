@@ -3,8 +3,6 @@
 See: chapter *StatefulSet and DaemonSet*; upstream ``pkg/controller/daemon``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from functools import partial
 from typing import Any

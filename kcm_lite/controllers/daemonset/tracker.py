@@ -4,8 +4,6 @@ A node is *settled* if it should run a pod and has exactly one, which is availab
 run none and has none. It stays settled until it or one of its pods changes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kcm_lite.api.apps import DaemonSet

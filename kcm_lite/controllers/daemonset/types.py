@@ -3,8 +3,6 @@
 See: upstream ``DaemonSetsController``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta

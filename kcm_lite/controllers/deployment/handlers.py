@@ -5,8 +5,6 @@
 See: chapter *Deployment status and the progress deadline*; upstream ``pkg/controller/deployment``.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.apps import RECREATE, Deployment, ReplicaSet
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import OwnerReference, controller_of, object_key

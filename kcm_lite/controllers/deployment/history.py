@@ -5,8 +5,6 @@
 See: chapter *Revisions and scaling*; upstream ``rollback.go`` and ``cleanupDeployment``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import cmp_to_key
 

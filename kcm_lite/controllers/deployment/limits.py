@@ -8,8 +8,6 @@
 See: chapter *Deployment in depth*; upstream ``pkg/controller/deployment/util`` and ``rolling.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, datetime
 

@@ -5,8 +5,6 @@
 See: chapter *Revisions and scaling*; upstream ``GetReplicaSetProportion`` and ``scale``.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 

@@ -5,8 +5,6 @@
 See: chapter *Revisions and scaling*; upstream ``pkg/controller/deployment/util``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 
 from kcm_lite.api.apps import ROLLBACK_TO, Deployment, ReplicaSet

@@ -5,8 +5,6 @@
 See: chapter *Deployment in depth*; upstream ``rolling.go`` and ``recreate.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kcm_lite.api.apps import Deployment, ReplicaSet

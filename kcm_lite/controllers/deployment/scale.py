@@ -5,8 +5,6 @@
 See: chapter *Revisions and scaling*; upstream ``pkg/controller/deployment/sync.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kcm_lite.api.apps import Deployment, ReplicaSet

@@ -6,8 +6,6 @@ See: chapter *Deployment status and the progress deadline*; upstream
 ``pkg/controller/deployment/sync.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 

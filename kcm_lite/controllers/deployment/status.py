@@ -6,8 +6,6 @@ See: chapter *Deployment status and the progress deadline*; upstream ``progress.
 ``calculateStatus``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import datetime
 

@@ -5,8 +5,6 @@
 See: chapter *Deployment in depth*; upstream ``pkg/controller/deployment``.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import partial
 from typing import Any

@@ -6,8 +6,6 @@ See: chapter *Deployment status and the progress deadline*; upstream ``EqualIgno
 ``ComputeHash``, ``FindNewReplicaSet``.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Sequence

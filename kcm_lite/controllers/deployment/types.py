@@ -5,8 +5,6 @@
 See: chapter *Deployment in depth*; upstream ``DeploymentController``.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from kcm_lite.api.apps import Deployment, ReplicaSet

@@ -5,8 +5,6 @@
 See: chapter *Endpoints*; upstream ``k8s.io/endpointslice/utils.go`` and ``trafficdist``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Event handlers for Services, pods and externally modified EndpointSlices."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

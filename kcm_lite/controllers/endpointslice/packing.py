@@ -8,8 +8,6 @@ endpoints, and it prefers to add new endpoints to slices that it must update any
 See: chapter *Endpoints*; upstream ``k8s.io/endpointslice/reconciler.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from kcm_lite.api.meta import replace

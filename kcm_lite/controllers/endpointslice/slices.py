@@ -2,8 +2,6 @@
 
 """The steps of packing that the tracker also uses. See: chapter *Endpoints*."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 

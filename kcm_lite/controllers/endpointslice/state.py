@@ -1,7 +1,5 @@
 """The EndpointSlice controller's state."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from kcm_lite.api.core import Node, Pod

@@ -3,8 +3,6 @@
 See: chapter *Endpoints*; upstream ``pkg/controller/endpointslice`` and ``k8s.io/endpointslice``.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 from functools import partial
 

@@ -1,7 +1,5 @@
 """Track how a Service's slices differ from its pods, so that a sync can skip the other slices."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from functools import cache, partial

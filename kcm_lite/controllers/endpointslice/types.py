@@ -1,7 +1,5 @@
 """The labels of EndpointSlices, and the record of the controller's own writes."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from kcm_lite.api.core import Node

@@ -3,8 +3,6 @@
 See: upstream ``pkg/controller/garbagecollector/dump.go``.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping, Sequence
 

@@ -7,8 +7,6 @@ not cause flapping. Scaling policies limit how many pods can be added or removed
 chapter *Autoscaling*; upstream ``normalizeDesiredReplicas``.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable
 from typing import NamedTuple

@@ -8,8 +8,6 @@ milli-units. See: chapter *Autoscaling*; upstream
 ``pkg/controller/podautoscaler/replica_calculator.go``.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime, timedelta

@@ -3,8 +3,6 @@
 See: chapter *Autoscaling*; upstream ``computeReplicasForMetric`` and what it calls.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterator, Mapping
 from contextlib import contextmanager
 from functools import partial

@@ -3,8 +3,6 @@
 See: chapter *Autoscaling*; upstream ``setStatus`` and ``setCondition``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 

@@ -3,8 +3,6 @@
 See: chapter *Autoscaling*; upstream ``pkg/controller/podautoscaler``.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from functools import partial
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 See: chapter *Autoscaling*; upstream ``scaleForResourceMappings`` and ``validateAndParseSelector``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import lru_cache
 

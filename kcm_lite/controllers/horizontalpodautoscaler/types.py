@@ -3,8 +3,6 @@
 See: chapter *Autoscaling*; upstream ``HorizontalController``.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import NamedTuple
 

@@ -9,8 +9,6 @@ See: chapter *Job parallelism and failure policies*;
 upstream ``pkg/controller/job/backoff_utils.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import UTC, datetime

@@ -6,8 +6,6 @@ See: chapter *Job parallelism and failure policies*;
 upstream ``getPodsForJob`` and ``syncOrphanPod``.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kcm_lite.api.batch import JOB_CONTROLLER, TRACKING_FINALIZER, Job, is_job_finished

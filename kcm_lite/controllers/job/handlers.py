@@ -5,8 +5,6 @@
 See: chapter *Job parallelism and failure policies*; upstream ``pkg/controller/job``.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.batch import JOB_CONTROLLER, Job, is_job_finished
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import OwnerReference, controller_of, object_key

@@ -10,8 +10,6 @@ See: chapter *Job parallelism and failure policies*;
 upstream ``pkg/controller/job/indexed_job_utils.go``.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Iterable, Mapping
 

@@ -5,8 +5,6 @@ Kubernetes used the work queue for pod failure backoff up to v1.26.
 See: chapter *Job in depth*; ``pkg/controller/job`` of v1.22.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.batch import INDEXED, NON_INDEXED, Job, is_indexed, is_job_finished
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import Conflict

@@ -5,8 +5,6 @@
 See: chapter *Job parallelism and failure policies*; upstream ``manageJob``.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from typing import Any

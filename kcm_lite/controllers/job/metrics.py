@@ -3,8 +3,6 @@
 See: chapter *Job in depth*; upstream ``pkg/controller/job/metrics``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Iterable
 
 from kcm_lite.api import batch

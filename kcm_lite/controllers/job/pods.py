@@ -5,8 +5,6 @@
 See: chapter *Job parallelism and failure policies*; upstream ``pkg/controller/job``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Sequence
 from datetime import datetime, timedelta
 

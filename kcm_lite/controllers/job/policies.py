@@ -7,8 +7,6 @@ upstream ``pkg/controller/job/pod_failure_policy.go`` and
 ``success_policy.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

@@ -6,8 +6,6 @@ See: chapter *Job in depth*; upstream ``syncJob`` and ``enactJobFinished`` in
 ``pkg/controller/job``.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.batch import is_indexed
 from kcm_lite.api.meta import Condition, replace
 from kcm_lite.controllers.job.indexes import total

@@ -5,8 +5,6 @@
 See: chapter *Job in depth*; upstream ``pkg/controller/job``.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

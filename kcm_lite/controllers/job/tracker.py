@@ -5,8 +5,6 @@ then only a number in the status. A Job with 20,000 completions that runs ten po
 collects thousands of settled pods, but each sync needs only about twenty others.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import object_key

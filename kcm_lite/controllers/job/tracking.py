@@ -5,8 +5,6 @@
 See: chapter *Job in depth*; upstream ``trackJobStatusAndRemoveFinalizers``.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Collection, Container
 from typing import Any

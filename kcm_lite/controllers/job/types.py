@@ -5,8 +5,6 @@
 See: chapter *Job in depth*; upstream ``pkg/controller/job``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime

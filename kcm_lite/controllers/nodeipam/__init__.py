@@ -1,7 +1,5 @@
 """Assign each node a range of pod IP addresses. See: upstream ``pkg/controller/nodeipam``."""
 
-from __future__ import annotations
-
 from kcm_lite.reconcile.loop import ControllerContext, Idle, Run
 
 

@@ -1,7 +1,5 @@
 """Give each node one subnet of each cluster CIDR. See: upstream ``ipam/range_allocator.go``."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial

@@ -1,7 +1,5 @@
 """Track which subnets of a cluster CIDR are in use. See: upstream ``nodeipam/ipam/cidrset``."""
 
-from __future__ import annotations
-
 from ipaddress import IPv4Network, IPv6Network
 
 from kcm_lite.api.codec.addresses import parse_cidr

@@ -1,7 +1,5 @@
 """Read the address ranges from the flags. See: upstream ``newNodeIpamController``."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Mapping
 from typing import Any

@@ -3,8 +3,6 @@
 See: upstream ``pkg/controller/nodelifecycle/scheduler`` (RateLimitedTimedQueue).
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 
 from kcm_lite.client.ratelimit import TokenBucket

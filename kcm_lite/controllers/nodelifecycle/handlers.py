@@ -1,7 +1,5 @@
 """The node lifecycle controller's event handlers and startup."""
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 

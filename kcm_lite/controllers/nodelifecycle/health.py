@@ -5,8 +5,6 @@
 See: chapter *When a node dies*; upstream ``tryUpdateNodeHealth``.
 """
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import NamedTuple
 

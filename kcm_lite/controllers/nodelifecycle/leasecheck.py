@@ -3,8 +3,6 @@
 See: upstream ``tryUpdateNodeHealth`` with the feature gate NodeControllerLeaseCircuitBreaker.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.errors import NotFound, StatusError
 from kcm_lite.controllers.nodelifecycle.types import AGENT, NodeLifecycleController

@@ -4,8 +4,6 @@ Start with `monitor_node_health`. See: chapter *When a node dies*; upstream
 ``pkg/controller/nodelifecycle``.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

@@ -6,8 +6,6 @@ See: upstream ``doNoScheduleTaintingPass``, ``doNoExecuteTaintingPass`` and
 ``SwapNodeControllerTaint``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from kcm_lite.api.codec.serial import to_wire

@@ -1,7 +1,5 @@
 """The node lifecycle controller's settings, state and taint keys."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 

@@ -8,8 +8,6 @@ failure of all the nodes.
 See: chapter *When a node dies*; upstream ``ComputeZoneState`` and ``handleDisruption``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 

@@ -5,8 +5,6 @@
 See: chapter *ReplicaSet in depth*; upstream ``pkg/controller/replicaset``.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import OwnerReference, controller_of, object_key
 from kcm_lite.api.selectors import SelectorError

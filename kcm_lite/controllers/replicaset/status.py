@@ -5,8 +5,6 @@
 See: chapter *ReplicaSet in depth*; upstream ``pkg/controller/replicaset/replica_set_utils.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from datetime import datetime, timedelta
 from typing import Any

@@ -5,8 +5,6 @@
 See: chapter *ReplicaSet in depth*; upstream ``pkg/controller/replicaset``.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from functools import partial

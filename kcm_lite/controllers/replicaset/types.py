@@ -6,8 +6,6 @@ See: chapter *ReplicaSet in depth*; upstream ``ReplicaSetController`` in
 ``pkg/controller/replicaset``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar

@@ -3,8 +3,6 @@
 Each is imported only when it is built, so the table repeats its user agent, queue and flags.
 """
 
-from __future__ import annotations
-
 from collections import ChainMap
 from collections.abc import Callable
 from dataclasses import dataclass

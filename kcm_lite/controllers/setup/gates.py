@@ -1,7 +1,5 @@
 """The feature gates of the controllers that no chapter generates, with their values in v1.22."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

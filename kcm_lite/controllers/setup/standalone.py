@@ -1,7 +1,5 @@
 """A context for building one controller without a controller manager."""
 
-from __future__ import annotations
-
 import random
 from dataclasses import dataclass
 from typing import Any, TypeVar

@@ -6,8 +6,6 @@ PVC once a scale-down is about to remove the pod. See: upstream ``stateful_pod_c
 ``updateClaimOwnerRefForSetAndPod``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kcm_lite.api.apps import ClaimRetentionPolicy, StatefulSet

@@ -3,8 +3,6 @@
 See: upstream ``getStatefulSetRevisions`` and ``truncateHistory``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime
 

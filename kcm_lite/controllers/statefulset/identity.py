@@ -5,8 +5,6 @@
 See: chapter *StatefulSet and DaemonSet*; upstream ``stateful_set_utils.go``.
 """
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 

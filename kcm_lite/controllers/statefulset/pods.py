@@ -3,8 +3,6 @@
 See: upstream ``stateful_pod_control.go``.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.apps import StatefulSet
 from kcm_lite.api.core import Pod
 from kcm_lite.api.errors import AlreadyExists, NotFound, StatusError

@@ -3,8 +3,6 @@
 See: upstream ``recreateDeleteAndWait``, and KEP-3541.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kcm_lite.api.apps import StatefulSetStatus

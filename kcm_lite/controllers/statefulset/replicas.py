@@ -9,8 +9,6 @@ policy, waits for replaced pods before it continues.
 See: chapter *StatefulSet and DaemonSet*; upstream ``stateful_set_control.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Sequence
 from itertools import islice
 

@@ -3,8 +3,6 @@
 See: upstream ``computeReplicaStatus``, ``completeRollingUpdate``, ``updateStatefulSetStatus``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime
 from typing import Any

@@ -3,8 +3,6 @@
 See: chapter *StatefulSet and DaemonSet*; upstream ``pkg/controller/statefulset``.
 """
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

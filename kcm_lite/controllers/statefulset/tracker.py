@@ -5,8 +5,6 @@ until it or one of its PVCs changes. With the Parallel policy, the same holds fo
 *waiting*: it is Pending, for example until its volume is provisioned.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime
 from itertools import filterfalse, islice

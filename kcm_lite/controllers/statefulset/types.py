@@ -3,8 +3,6 @@
 See: upstream ``StatefulSetController``.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any

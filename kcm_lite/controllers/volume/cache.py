@@ -6,8 +6,6 @@ attach a volume to a second node, before the watch delivers the first write.
 See: client-go ``tools/cache/mutation_cache.go``.
 """
 
-from __future__ import annotations
-
 from typing import Generic, TypeVar
 
 from kcm_lite.api.meta import Object, object_key

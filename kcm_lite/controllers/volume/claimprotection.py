@@ -3,8 +3,6 @@
 See: upstream ``pkg/controller/volume/pvcprotection``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial

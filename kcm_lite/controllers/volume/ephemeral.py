@@ -5,8 +5,6 @@ The pod owns the PVC, so the garbage collector deletes it with the pod.
 See: upstream ``pkg/controller/volume/ephemeral``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -6,8 +6,6 @@ controller names that resizer in an annotation.
 See: upstream ``pkg/controller/volume/expand``.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.core import PersistentVolumeClaim
 from kcm_lite.api.meta import object_key
 from kcm_lite.api.objects import storage

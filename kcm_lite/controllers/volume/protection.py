@@ -3,8 +3,6 @@
 See: upstream ``pkg/controller/volume/pvprotection``.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.meta import OpenObject, replace
 from kcm_lite.api.objects.storage import PERSISTENT_VOLUME, VOLUME_PROTECTION, phase_of
 from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run

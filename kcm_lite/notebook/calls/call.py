@@ -1,7 +1,5 @@
 """One recorded call."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from types import CodeType

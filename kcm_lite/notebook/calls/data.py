@@ -5,8 +5,6 @@ path lists the Python functions of a call, each with the lines that did not run.
 sites say which of those lines led to each of its children.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from types import CodeType
 from typing import Any

@@ -5,8 +5,6 @@ those define. For ``manageReplicas``, that is ``manage_replicas``, its part ``cr
 the closure ``create``, although that one runs inside the call of ``slowStartBatch``.
 """
 
-from __future__ import annotations
-
 from types import CodeType, FrameType
 
 from kcm_lite.notebook.calls.call import Call, Site

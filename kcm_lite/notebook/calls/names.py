@@ -1,7 +1,5 @@
 """The table of Go names, from which the call trees, the reference page and site search are made."""
 
-from __future__ import annotations
-
 import json
 import tomllib
 from functools import cache

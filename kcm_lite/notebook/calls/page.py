@@ -1,7 +1,5 @@
 """Make a tree into self-contained HTML that works in notebooks and on static pages."""
 
-from __future__ import annotations
-
 import re
 from importlib.resources import files
 from typing import Any

@@ -17,8 +17,6 @@ The same rule chooses among several names. In a ReplicaSet's sync, the caller of
 A task's calls belong to the call that created the task, as a goroutine's do.
 """
 
-from __future__ import annotations
-
 import asyncio
 import dis
 import sys

@@ -1,7 +1,5 @@
 """What ``follow_calls`` has recorded, as rows, as text and as data for the interactive tree."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Collection, Iterator
 from functools import cache

@@ -12,8 +12,6 @@ Python reports only lines that have instructions, so the unit here is the statem
             forget(key)        skipped
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

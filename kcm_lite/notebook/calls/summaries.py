@@ -4,8 +4,6 @@ A summary has names, counts, delays and errors, but never the content of an obje
 keyed by a Go function's name, with or without its type, and read the Python function's arguments.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Arrange recorded calls as the lines of a tree: merge repeats, and choose what is unfolded."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Hashable, Iterator
 from dataclasses import dataclass, field

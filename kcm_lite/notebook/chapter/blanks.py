@@ -1,7 +1,5 @@
 """Check the reader's answer in a blank, and let them switch to the book's version in JupyterLab."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import reduce

@@ -9,8 +9,6 @@ The cell may itself be waiting for input, such as a click on a Stop button. So o
 could disturb the cell waits, and it does so without blocking its thread for the other messages.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import threading

@@ -1,7 +1,5 @@
 """Fill a feature's cell in Jupyter. The site has a button for that."""
 
-from __future__ import annotations
-
 import re
 
 from kcm_lite.notebook import places

@@ -1,7 +1,5 @@
 """Widgets that repeat an experiment. The site draws its own, because it has no ipywidgets."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace

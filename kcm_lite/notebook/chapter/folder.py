@@ -5,8 +5,6 @@ saved file plus the cells that have run since. If the folder lacks that file, th
 the book's edition, and never from a clone's notebook, which someone may have edited.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from dataclasses import dataclass, replace

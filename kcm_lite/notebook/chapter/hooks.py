@@ -1,7 +1,5 @@
 """Connect IPython to the open chapter, and read what the front end says about each request."""
 
-from __future__ import annotations
-
 import ast
 import os
 import re

@@ -1,7 +1,5 @@
 """Make a widget of ipywidgets' ``interact`` report a slow or failed run, as `explore` does."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from functools import partial

@@ -9,8 +9,6 @@ Only the book's plain cells are pinned to their place like that. The reader's ow
 package as far as the chapter has run, so their place does not matter, and neither does saving.
 """
 
-from __future__ import annotations
-
 import difflib
 import os
 import re

@@ -4,8 +4,6 @@ The operating system releases a lock when its process exits, even if that is kil
 a lock is never reused, and it means the same in each environment that can see the folder.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from pathlib import Path

@@ -11,8 +11,6 @@ by ``package/uses.py``, when the cell ends. A change that the running cell has m
 reminder.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import copy_context

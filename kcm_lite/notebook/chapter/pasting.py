@@ -3,8 +3,6 @@
 The kernel cannot change a notebook that is open in an editor, so the reader does.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from html import escape
 

@@ -16,8 +16,6 @@ Records are beside the real file, so a link to a notebook finds them from any fo
 The reader's new plain cells have a separate record, which only ``download_work`` reads.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import stat

@@ -10,8 +10,6 @@ package's functions only by accident, so it stays the reader's variable. The boo
 the function, so the variable is put aside while one of them runs.
 """
 
-from __future__ import annotations
-
 import importlib
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence

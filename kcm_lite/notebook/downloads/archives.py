@@ -1,7 +1,5 @@
 """Write ZIP files and wheels with only the standard library, so that a browser can do it too."""
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import io

@@ -8,8 +8,6 @@ The check only reads the code. Running it again would repeat what the reader's t
 statements do, such as adding a log handler.
 """
 
-from __future__ import annotations
-
 import ast
 import dis
 from collections.abc import Callable, Iterator, Sequence

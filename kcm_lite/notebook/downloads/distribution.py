@@ -1,7 +1,5 @@
 """The name and the version under which the reader's manager is installed."""
 
-from __future__ import annotations
-
 import keyword
 import re
 import sys

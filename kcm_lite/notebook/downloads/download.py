@@ -1,7 +1,5 @@
 """Give readers their notebooks, package or project, and tell them which of their edits it has."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

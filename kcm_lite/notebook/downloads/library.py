@@ -4,8 +4,6 @@ Readers pass it on, so it has no notebook: in a clone, those are theirs. A chapt
 elsewhere gets the earlier chapters' code from ``workbook/data/``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import lru_cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The name, API group and namespace of the reader's project."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Callable, Mapping, Sequence

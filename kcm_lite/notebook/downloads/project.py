@@ -1,7 +1,5 @@
 """Build the reader's operator project: their package, its manifests, and the template's files."""
 
-from __future__ import annotations
-
 import importlib
 import os
 import re

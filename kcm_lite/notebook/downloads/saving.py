@@ -4,8 +4,6 @@ Saving is the reader's rescue, so no problem with one chapter stops it. What can
 notebook goes into the folder `LEFT_OUT`, under a name that loading ignores.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress

@@ -6,8 +6,6 @@ creates the namespace instead. This edits the finished files, because the projec
 edition, and a reader's cell can supply the manifest.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 

@@ -1,7 +1,5 @@
 """Write the reader's manager as a plain Python project, with its tests and without the operator."""
 
-from __future__ import annotations
-
 import errno
 import os
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Load the reader's finished package outside the book's chapters."""
 
-from __future__ import annotations
-
 import os
 import sys
 from functools import partial

@@ -1,7 +1,5 @@
 """Load saved work into the reader's folder of notebooks, and say what has changed."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """Build a wheel of the reader's package."""
 
-from __future__ import annotations
-
 import ast
 import os
 from collections.abc import Callable, Iterator, Mapping, Sequence

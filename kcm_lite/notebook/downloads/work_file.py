@@ -5,8 +5,6 @@ notebooks that have no edit, so the earlier file becomes ``my-work-1.zip``. If t
 an answer, the new file would replace the earlier one.
 """
 
-from __future__ import annotations
-
 import shutil
 import zipfile
 from itertools import count

@@ -1,7 +1,5 @@
 """The process of one student. Its arguments are their work, and the file for the grade."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -1,7 +1,5 @@
 """Unpack a ZIP file within limits, so that it can be searched like a folder."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import zipfile

@@ -1,7 +1,5 @@
 """Run a student's code outside a check, where it can also raise an error or never finish."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TypeVar
 

@@ -1,7 +1,5 @@
 """The answers that the first part asks for."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from kcm_lite.workbook import editions

@@ -1,7 +1,5 @@
 """Check an exercise as Run All would: where the notebook calls ``check``, with its variables."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """One student's results."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Check a student's blanks, exercises, rules and features, so that a mistake counts only once."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 from functools import partial
 from pathlib import Path

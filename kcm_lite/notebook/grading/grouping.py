@@ -1,7 +1,5 @@
 """Decide from their names whether some files are one student's."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Parse a cell that has IPython's syntax, without IPython. No magic or shell command ever runs."""
 
-from __future__ import annotations
-
 import ast
 import builtins
 import re

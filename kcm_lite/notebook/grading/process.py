@@ -1,7 +1,5 @@
 """Grade one student in a separate process, which their code can crash or block."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -5,8 +5,6 @@ appends to it, from whichever cell. It leaves out the experiments between them, 
 minutes, wait for input or write to a real cluster.
 """
 
-from __future__ import annotations
-
 import ast
 import codeop
 import dis

@@ -4,8 +4,6 @@ Each file ends up in a row, or among those that the command lists as left out. A
 unpacked and searched like a folder, so a file has both its real path and one to show the teacher.
 """
 
-from __future__ import annotations
-
 import os
 import unicodedata
 from collections import Counter

@@ -1,7 +1,5 @@
 """A student's cells, in which the book's cell can take the place of a broken one."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Find the reader's own lines in a stack. They explain a failure, but never decide one."""
 
-from __future__ import annotations
-
 import asyncio
 import linecache
 import sys

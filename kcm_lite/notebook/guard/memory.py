@@ -1,7 +1,5 @@
 """Notice that the reader's code is filling the memory, in time to interrupt it."""
 
-from __future__ import annotations
-
 import importlib
 import os
 import sys

@@ -3,8 +3,6 @@
 The Jupyter kernel and the static site's Pyodide worker both use `SESSION`.
 """
 
-from __future__ import annotations
-
 import ast
 import importlib
 import re

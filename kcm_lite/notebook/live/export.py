@@ -1,7 +1,5 @@
 """Build a wheel from the saved notebooks, in a temporary copy of the repository."""
 
-from __future__ import annotations
-
 import hashlib
 import importlib
 import os

@@ -3,8 +3,6 @@
 An interrupt usually arrives deep inside the simulator, whose frames say nothing about their code.
 """
 
-from __future__ import annotations
-
 import sys
 from functools import partial
 from pathlib import Path

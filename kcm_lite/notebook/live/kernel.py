@@ -1,7 +1,5 @@
 """Connect IPython to the session, so that it applies exported cells to the package."""
 
-from __future__ import annotations
-
 import ast
 import sys
 from typing import Any

@@ -4,7 +4,6 @@ The goal is the state that importing the edited package would give. A changed co
 also reaches the modules that imported it, default arguments, and values computed from it.
 """
 
-from __future__ import annotations
 import __future__
 
 import ast

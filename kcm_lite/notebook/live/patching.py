@@ -4,8 +4,6 @@ Functions and classes keep their identity where possible, so registered handlers
 existing instances all use the new code.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Iterable, Iterator
 from types import FunctionType

@@ -1,7 +1,5 @@
 """Split source code into top-level statements, and find the names that each defines and uses."""
 
-from __future__ import annotations
-
 import ast
 import builtins
 import copy
@@ -109,6 +107,8 @@ def parse(source: str, filename: str) -> tuple[Statement, ...]:
     """Return the statements that have an effect, with one statement for each imported name."""
     nodes: list[ast.stmt] = []
     for node in ast.parse(source, filename).body:
+        if isinstance(node, ast.ImportFrom) and node.module == "__future__":
+            continue  # the module decides how a cell is compiled
         if isinstance(node, Import):
             # The exporter merges imports, so only single names compare equal with the module's.
             for alias in node.names:

@@ -15,8 +15,6 @@ Some code cannot be rewritten, such as a file under ``%run -i``. A name that has
 report is therefore an error, at the end of the cell's statement that ran that code.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import copy

@@ -1,7 +1,5 @@
 """Find which of its own modules the reader's package imports, without running it."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Iterator
 

@@ -1,6 +1,5 @@
 """Load exported cells as a package in memory."""
 
-from __future__ import annotations
 import __future__
 
 import ast

@@ -1,7 +1,5 @@
 """Find what the reader has changed inside the objects of a loaded package."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from types import FunctionType

@@ -1,7 +1,5 @@
 """The operator's toolkit: the modules of the reader's package that are files instead of cells."""
 
-from __future__ import annotations
-
 import atexit
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Explain code that would work in a plain notebook, but fails once the cells become modules."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Sequence
 

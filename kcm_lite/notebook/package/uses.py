@@ -4,8 +4,6 @@
 ``BACKOFF_BASE``. The package's names are unique, so it does not matter which module has each.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Iterator, Mapping
 from functools import partial

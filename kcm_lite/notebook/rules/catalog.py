@@ -1,7 +1,5 @@
 """All rules, in the order of the book."""
 
-from __future__ import annotations
-
 from kcm_lite.notebook.rules.chapters import (
     deployment,
     expectations,

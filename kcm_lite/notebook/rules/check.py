@@ -1,7 +1,5 @@
 """The public functions. They import the rules on first use, because most pages need none."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import Any
 

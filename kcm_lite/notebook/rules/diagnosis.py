@@ -1,7 +1,5 @@
 """Explain why a rule has failed."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Iterable, Iterator
 from itertools import groupby

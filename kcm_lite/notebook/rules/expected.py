@@ -1,7 +1,5 @@
 """What a rule expects, and the exception for a manager that does something else."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

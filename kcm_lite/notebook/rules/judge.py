@@ -1,7 +1,5 @@
 """Play rules under a manager, whatever that manager does."""
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager

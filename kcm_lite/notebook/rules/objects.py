@@ -1,7 +1,5 @@
 """The manifests and faults of the stories. They share no code with a manager."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kcm_lite.notebook.stories import is_active

@@ -1,7 +1,5 @@
 """Keep what a manager prints, without silencing a debugger or another thread."""
 
-from __future__ import annotations
-
 import sys
 import warnings
 from collections.abc import Iterable, Iterator

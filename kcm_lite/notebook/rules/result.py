@@ -1,7 +1,5 @@
 """The result of `check_manager`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from kcm_lite.notebook.plots import Plot

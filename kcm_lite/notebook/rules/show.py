@@ -1,7 +1,5 @@
 """Show the progress and the result of a check, in a terminal, in Jupyter or on the site."""
 
-from __future__ import annotations
-
 import ast
 import asyncio
 import textwrap

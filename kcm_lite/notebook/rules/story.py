@@ -1,7 +1,5 @@
 """A sandbox in which a rule acts on the cluster, and states what it expects."""
 
-from __future__ import annotations
-
 import inspect
 import logging
 import sys

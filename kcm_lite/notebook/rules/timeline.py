@@ -1,7 +1,5 @@
 """Tell what has led up to a failure: the last writes, and the pods that have finished."""
 
-from __future__ import annotations
-
 import textwrap
 from collections.abc import Iterator
 from itertools import groupby

@@ -1,7 +1,5 @@
 """Record the requests of each manager on their way to the API server."""
 
-from __future__ import annotations
-
 import math
 import sys
 from collections import Counter

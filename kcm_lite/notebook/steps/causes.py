@@ -3,8 +3,6 @@
 Every number comes from the recording, so the sentences stay true after the reader's edits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Describe an object in a few words. These never include its data, which could be a Secret's."""
 
-from __future__ import annotations
-
 from string import ascii_lowercase
 
 from kcm_lite.mini.objects import condition, controller_of, is_terminating

@@ -1,7 +1,5 @@
 """Tell the reader's code from libraries, and choose the line that explains a step."""
 
-from __future__ import annotations
-
 import ast
 import linecache
 import re

@@ -1,7 +1,5 @@
 """Merge the moments of a recording into a few steps, and give each step one sentence."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 

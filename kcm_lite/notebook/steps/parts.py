@@ -4,8 +4,6 @@ Nothing here calls the reader's code, so a class can have any name, and reading 
 A part whose attributes differ from the book's is not found.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from typing import Any

@@ -1,7 +1,5 @@
 """Draw the steps of a recording as a run for the player, with the scene ``manager``."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator, Sequence
 

@@ -4,8 +4,6 @@ Whenever one of the reader's functions is entered or left, the recorder compares
 with their last state. It only reads, and schedules nothing, so the run stays the same.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Collection
 from types import CodeType, FrameType

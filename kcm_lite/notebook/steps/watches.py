@@ -1,7 +1,5 @@
 """Work out which watch events are on their way from the API server to a manager."""
 
-from __future__ import annotations
-
 from typing import Any, NamedTuple
 
 from kcm_lite.apiserver.store import selects

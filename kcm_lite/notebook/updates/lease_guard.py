@@ -4,8 +4,6 @@ A reader whose edits do not fit the current edition downloads their own, without
 fixes. This one protects their cluster, so it goes into that download too.
 """
 
-from __future__ import annotations
-
 import ast
 import textwrap
 from dataclasses import replace

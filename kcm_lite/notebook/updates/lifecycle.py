@@ -8,8 +8,6 @@ an annotation, which that line erases. The merge never recreates a deleted recor
 edition does, so the merge is worse.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import lru_cache, partial

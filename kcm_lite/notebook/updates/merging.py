@@ -10,8 +10,6 @@ a parameter. The merge keeps their cell, so the current ``new_config`` fails in 
 chapters still run, and their download has the ``new_config`` that fits their cell.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace

@@ -4,8 +4,6 @@ It asks only that each controller acts and raises no error, because a reader may
 a controller does on purpose.
 """
 
-from __future__ import annotations
-
 import ast
 import importlib
 import io

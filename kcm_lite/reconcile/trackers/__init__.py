@@ -5,8 +5,6 @@ tracker avoids that by remembering a result per pod. A tracker must lead to exac
 as the plain computation, and leaves unusual cases to it.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Generic, TypeVar

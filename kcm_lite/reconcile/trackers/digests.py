@@ -4,8 +4,6 @@ The trackers and the book's cache share this rule. It reads the syntax tree itse
 result of ``ast.dump`` depends on the Python version.
 """
 
-from __future__ import annotations
-
 import ast
 from hashlib import sha256
 

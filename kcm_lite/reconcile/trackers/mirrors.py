@@ -7,8 +7,6 @@ The first digest of a module covers its code, and decides. The second covers the
 only saves the time to parse a file that has not changed at all.
 """
 
-from __future__ import annotations
-
 import json
 from functools import cache
 from pathlib import Path

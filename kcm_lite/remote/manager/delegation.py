@@ -4,8 +4,6 @@ See: k8s.io/apiserver ``pkg/server/options``, ``DelegatingAuthenticationOptions`
 ``DelegatingAuthorizationOptions``.
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import AsyncExitStack
 from dataclasses import dataclass

@@ -8,8 +8,6 @@ Either change alone proves nothing. Its entries remain after a handover, while w
 and a restore from a backup sets ``managedFields`` of objects that already exist.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from typing import Any

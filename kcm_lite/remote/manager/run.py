@@ -5,8 +5,6 @@ kcm-lite's controllers run on https://127.0.0.1:6443 (v1.36.2): for test cluster
 leading as pc_kcm-lite_0e6f..., with deployment-controller, job-controller, ...
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import threading

@@ -5,8 +5,6 @@ become the standby of another implementation, because it would take over without
 it.
 """
 
-from __future__ import annotations
-
 import random
 import socket
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The controller manager's transport, which logs failed requests, and others with ``-v``."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from typing import Any

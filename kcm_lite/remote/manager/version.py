@@ -1,7 +1,5 @@
 """Choose the Kubernetes version to emulate from the API server's version."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace

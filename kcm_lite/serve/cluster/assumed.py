@@ -1,7 +1,5 @@
 """Log that a pod has succeeded only by assumption, which its status cannot show."""
 
-from __future__ import annotations
-
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import controller_of

@@ -4,8 +4,6 @@ Charts such as ingress-nginx generate their webhook's certificate in a hook Job,
 Deployment. Without this exception, they could never become ready.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

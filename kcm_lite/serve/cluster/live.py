@@ -5,8 +5,6 @@ one thread, so the cluster runs in short time slices. If it has more work than i
 requested speed, it falls behind, but requests and signals are still handled.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

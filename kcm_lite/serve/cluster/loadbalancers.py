@@ -1,7 +1,5 @@
 """Give LoadBalancer Services an address, as a cloud provider does. Nothing listens on it."""
 
-from __future__ import annotations
-
 import itertools
 from contextlib import suppress
 from ipaddress import IPv4Network

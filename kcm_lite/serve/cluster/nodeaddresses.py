@@ -1,7 +1,5 @@
 """Assign node IP addresses, which appear in ``kubectl get nodes -o wide`` and as pod host IPs."""
 
-from __future__ import annotations
-
 import itertools
 from contextlib import suppress
 

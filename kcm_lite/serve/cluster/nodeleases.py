@@ -3,8 +3,6 @@
 Otherwise, ``kubectl delete namespaces --all`` would leave every node NotReady.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.core import Namespace, Node
 from kcm_lite.api.meta import ObjectMeta

@@ -3,8 +3,6 @@
 Most of it is checks that a real API server would run for a request, but kcm-lite does not.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """Discard old data, so that a server's memory levels off. Simulations keep everything."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import OrderedDict, deque
 from collections.abc import Mapping, Sequence

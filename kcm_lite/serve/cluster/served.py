@@ -1,7 +1,5 @@
 """The cluster behind ``kcm-lite serve``."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Any
 

@@ -3,8 +3,6 @@
 See: k8s.io/apiserver ``pkg/endpoints/request`` and ``pkg/endpoints/filters``.
 """
 
-from __future__ import annotations
-
 from urllib.parse import unquote
 
 from aiohttp import web

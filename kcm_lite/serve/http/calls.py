@@ -1,7 +1,5 @@
 """Send an HTTP request to the API server."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -3,8 +3,6 @@
 See: k8s.io/apiserver ``pkg/endpoints/handlers/negotiation`` and ``responsewriters``.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

@@ -3,8 +3,6 @@
 They act on the cluster directly, so injected faults do not affect them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """The HTTP server: authentication, routing and response encoding."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import logging

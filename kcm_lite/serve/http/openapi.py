@@ -4,8 +4,6 @@ Types and fields come from the field table.
 Only metadata and custom resources have descriptions.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Iterable, Mapping

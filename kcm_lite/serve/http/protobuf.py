@@ -3,8 +3,6 @@
 See: k8s.io/apimachinery ``pkg/runtime/serializer/protobuf``.
 """
 
-from __future__ import annotations
-
 import struct
 from base64 import b64encode
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Watch requests, which stream one line of JSON per change."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import math

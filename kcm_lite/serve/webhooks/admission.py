@@ -3,8 +3,6 @@
 See: k8s.io/apiserver ``pkg/admission/plugin/webhook``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple

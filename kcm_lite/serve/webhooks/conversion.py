@@ -3,8 +3,6 @@
 See: k8s.io/apiextensions-apiserver ``pkg/apiserver/conversion``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 

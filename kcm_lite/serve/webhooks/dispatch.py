@@ -1,7 +1,5 @@
 """Pass an API server's requests to its webhooks."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable, Sequence
 from functools import partial, reduce

@@ -4,8 +4,6 @@ A request that needs an answer raises `Suspended` before it has stored anything.
 called while the server goes on, and the request then runs again with the answers so far.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import time

@@ -3,8 +3,6 @@
 See: k8s.io/apiserver ``pkg/admission/plugin/webhook``, in ``request`` and ``errors``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

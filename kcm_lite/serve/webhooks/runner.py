@@ -1,7 +1,5 @@
 """Resume the requests of a cluster's transports when their webhooks have answered."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Any

@@ -4,8 +4,6 @@ A drain behaves as with ``--ignore-daemonsets --delete-emptydir-data``: DaemonSe
 pods stay, and emptyDir data is lost. See: upstream ``k8s.io/kubectl/pkg/drain``.
 """
 
-from __future__ import annotations
-
 from asyncio import Task
 from dataclasses import dataclass, field
 

@@ -3,8 +3,6 @@
 See: helm ``pkg/action`` (install.go, upgrade.go, hooks.go) and ``pkg/kube/client.go``.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Read the new images that ``--set-image`` and `Cluster.set_image` are given."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -4,8 +4,6 @@ Old and new pods can have the same labels and images. Only the revision label te
 its value is not known until the controller creates the ReplicaSet or ControllerRevision.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Upgrade a cluster one node at a time: drain it, take it down, bring it back and uncordon it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Apply a set of manifests as ``kubectl apply -f`` does, and record what happens to each object."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple

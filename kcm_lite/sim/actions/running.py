@@ -1,7 +1,5 @@
 """Assume what the old version of an upgrade needs from its cluster, because it runs today."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Iterable
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Write an object with server-side apply, as Helm 4 does."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 from typing import Any

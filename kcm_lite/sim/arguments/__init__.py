@@ -1,7 +1,5 @@
 """Convert the arguments of `Cluster` and its methods, and explain those that are wrong."""
 
-from __future__ import annotations
-
 import math
 import sys
 import warnings

@@ -1,7 +1,5 @@
 """What each argument of `Cluster` and `Sandbox` must be."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable, Mapping
 from datetime import datetime, timedelta
 from functools import wraps

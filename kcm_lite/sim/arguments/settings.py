@@ -1,7 +1,5 @@
 """Check the ``settings`` of a cluster, so that none is silently ignored."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import Any
 

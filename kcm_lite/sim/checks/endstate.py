@@ -10,8 +10,6 @@ ReplicaSet/web  labels.app=web ... spec.template=<app:1 541b> status.readyReplic
 ["ReplicaSet/web: status.readyReplicas=3, not status.readyReplicas=2"]
 """
 
-from __future__ import annotations
-
 import json
 import zlib
 from collections import Counter

@@ -1,7 +1,5 @@
 """The cluster state before each write, which the rules in `invariants` check against."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Iterator
 from typing import Any

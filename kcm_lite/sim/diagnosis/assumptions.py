@@ -4,8 +4,6 @@ The tables are keyed by field path in the pod spec, where ``[]`` matches every i
 list only fields that could change the outcome.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

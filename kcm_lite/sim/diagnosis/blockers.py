@@ -3,8 +3,6 @@
 A status condition can be out of date, so the diagnosis uses the final objects and the trace.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Set
 from dataclasses import dataclass
 from functools import cached_property, partial

@@ -1,7 +1,5 @@
 """Explain how a command keeps a pod from starting, running or finishing, and give the remedy."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from math import inf
 

@@ -1,7 +1,5 @@
 """Read container statuses: why a container is not running, and how often it has restarted."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container
 from dataclasses import dataclass, field

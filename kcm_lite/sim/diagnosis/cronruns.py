@@ -1,7 +1,5 @@
 """Find the runs of a CronJob that created no Job, and the pods that never started."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Remember the pods of a run and what they could refer to, because any of those may be gone."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from math import inf
 

@@ -1,7 +1,5 @@
 """Detect Services whose selector or port name matches no pod, and routes to missing Services."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kcm_lite.api.codec.fieldtable import kinds

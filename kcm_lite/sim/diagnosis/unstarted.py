@@ -1,7 +1,5 @@
 """Find out from the trace why a pod never started, because its status may be gone by now."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Explain why volumes hold a pod back, and what to do about it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence, Set
 
 from kcm_lite.api.core import Event, PersistentVolumeClaim, Pod

@@ -4,8 +4,6 @@ ReplicaSets and ReplicationControllers get one line each (see `kcm_lite.sim.repo
 ReplicaSets that belong to a Deployment are covered by the Deployment's outcome.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """Adapt admission to a simulation, whose input is incomplete and whose controllers are optional."""
 
-from __future__ import annotations
-
 import dataclasses
 from collections.abc import Iterable
 from contextlib import suppress

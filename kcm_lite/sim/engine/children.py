@@ -4,8 +4,6 @@ The index costs nothing until it is read. Each read then catches up from the cha
 keeps for watches, and starts over only if it is further behind than those reach.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import count
 from typing import Any

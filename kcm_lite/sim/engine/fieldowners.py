@@ -4,8 +4,6 @@ Only objects that already have field managers are tracked, which are those that 
 written. Tracking the pods of large workloads as well would multiply the cost of a rollout.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.request import Request
 from kcm_lite.apiserver.apply.fieldmanager import FieldManager

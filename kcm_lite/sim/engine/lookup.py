@@ -1,7 +1,5 @@
 """Search the trace for objects that may be gone, and name objects and kinds in errors."""
 
-from __future__ import annotations
-
 from kcm_lite.api.batch import CronJob, Job, is_job_finished
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.kinds.catalog import BUILT_IN

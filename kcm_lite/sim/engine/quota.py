@@ -5,8 +5,6 @@ changes to ``hard`` into the status. This loop does that job when only other con
 enabled.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from kcm_lite.api.core import Pod, ResourceQuota

@@ -1,7 +1,5 @@
 """Configure the simulated API server for a Kubernetes version."""
 
-from __future__ import annotations
-
 import random
 from functools import cache, partial
 from typing import Any

@@ -1,7 +1,5 @@
 """Schedule faults, apply their effects and record them in the trace."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Fault plans: the faults of a test, given as objects or with the keys of a scenario file."""
 
-from __future__ import annotations
-
 import json
 import warnings
 from collections.abc import Iterable, Mapping, Sequence

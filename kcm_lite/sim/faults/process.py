@@ -4,8 +4,6 @@ The controller manager runs in such a process, so it can crash and restart witho
 state.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Collection, Coroutine
 from datetime import datetime, timedelta

@@ -6,8 +6,6 @@ are rejected as in a real cluster. The replica rejects streaming lists, because 
 catch up and would never return stale data.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

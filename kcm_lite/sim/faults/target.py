@@ -1,7 +1,5 @@
 """How faults and scenario actions access a cluster, and select and disrupt its pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import Protocol

@@ -14,7 +14,6 @@ snake_case, and ``for`` is called ``lasts``.
 """
 
 # ruff: noqa: RUF009 - `key` returns a `field`
-from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import MISSING, dataclass, field, fields

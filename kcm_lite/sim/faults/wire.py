@@ -4,8 +4,6 @@ A fault adds a rule when it starts, and removes the rule when it ends. Without r
 behaves normally.
 """
 
-from __future__ import annotations
-
 from asyncio import Future, get_running_loop
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass

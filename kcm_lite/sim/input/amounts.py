@@ -1,7 +1,5 @@
 """Read numbers and Kubernetes quantities as amounts that can be compared with each other."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kcm_lite.api.quantity import parse_quantity

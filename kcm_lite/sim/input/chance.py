@@ -3,8 +3,6 @@
 Each call site has its own random stream, so changing one range does not affect the others.
 """
 
-from __future__ import annotations
-
 import random
 from fractions import Fraction
 from math import exp, log

@@ -1,7 +1,5 @@
 """Parse and format durations, and define the default start time of a simulation."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime
 

@@ -1,7 +1,5 @@
 """Look up object fields by path and compare them with expected values."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any

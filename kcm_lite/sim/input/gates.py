@@ -1,7 +1,5 @@
 """Explain that a field or a value needs a feature gate, and which release enables that gate."""
 
-from __future__ import annotations
-
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.kinds.gates import GatedCause
 from kcm_lite.api.kinds.releases import how_to_select

@@ -1,7 +1,5 @@
 """Check that a program's dictionary is no deeper or larger than a YAML document can be."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from typing import Any

@@ -4,8 +4,6 @@ A note is one line that says what was assumed, and how to be strict. It is a log
 Python warning would fail the programs that treat warnings as errors.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable
 

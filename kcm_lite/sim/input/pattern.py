@@ -4,8 +4,6 @@ The syntax is Python's, but Python's engine can take exponential time and cannot
 portably. RE2 runs in linear time, so it answers where both agree. Otherwise, a child process does.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -3,8 +3,6 @@
 See: upstream ``pkg/kubelet/kubelet_pods.go`` and ``pkg/volume`` (configmap, secret, projected).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Determine whether and when each container of a pod exits, and how long it takes to stop."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Iterable, Sequence

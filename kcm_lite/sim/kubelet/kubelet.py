@@ -9,8 +9,6 @@ whose containers always share one state does without a runtime: *ready* and *exi
 whole, with the same statuses. `StartPlan` decides which pods qualify.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections import Counter

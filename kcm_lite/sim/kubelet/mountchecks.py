@@ -3,8 +3,6 @@
 See: upstream ``pkg/volume/util/nested_volumes.go``.
 """
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any

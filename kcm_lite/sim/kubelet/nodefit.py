@@ -3,8 +3,6 @@
 See: upstream ``pkg/kubelet/lifecycle/predicate.go``.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.scheduling.hostports import collide
 from kcm_lite.api.scheduling.nodeaffinity import meets
 from kcm_lite.api.scheduling.priority import HIGHEST

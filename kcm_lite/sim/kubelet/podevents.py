@@ -6,8 +6,6 @@ Upstream: ``pkg/scheduler/schedule_one.go``,
 ``pkg/kubelet/kuberuntime`` and ``pkg/kubelet/images``.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Build the pod statuses that kubelets report, including container statuses and conditions."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from datetime import datetime
 

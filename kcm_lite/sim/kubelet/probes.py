@@ -5,8 +5,6 @@ Probes run at multiples of their period, and all times are seconds since the con
 See: upstream ``pkg/kubelet/prober`` (worker.go).
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping
 from typing import Any, NamedTuple

@@ -6,8 +6,6 @@ more cheaply. A pod gets a `PodRuntime` only if it needs one.
 See: upstream ``pkg/kubelet/kuberuntime`` and ``pkg/kubelet/images``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime

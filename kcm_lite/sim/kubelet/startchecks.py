@@ -6,8 +6,6 @@ scenario format has none of these checks.
 See: upstream ``pkg/kubelet`` (images, kuberuntime, lifecycle, prober, sysctl, kubelet_pods.go).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from collections.abc import Container as Names

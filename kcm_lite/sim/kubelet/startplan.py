@@ -1,7 +1,5 @@
 """What follows from a pod's spec and settings when it starts, computed once per pod template."""
 
-from __future__ import annotations
-
 from math import inf
 from typing import NamedTuple
 

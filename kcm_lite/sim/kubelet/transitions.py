@@ -5,8 +5,6 @@ time, so it made the order of events reproducible by aligning transitions to the
 and running them one at a time. `TransitionQueue.add_aligned` follows the same rule.
 """
 
-from __future__ import annotations
-
 import heapq
 import itertools
 import math

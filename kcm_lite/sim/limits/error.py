@@ -1,7 +1,5 @@
 """The error for input that is valid in Kubernetes, but too large to simulate."""
 
-from __future__ import annotations
-
 from kcm_lite.sim.input.check import BadInput, Problem
 
 

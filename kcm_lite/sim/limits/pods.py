@@ -8,8 +8,6 @@ The specs do not always tell how many pods will exist: a quota can hold them bac
 adds some, and finished pods remain. So the run also stops if the pods themselves reach the limit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable
 from typing import Any, NoReturn
 

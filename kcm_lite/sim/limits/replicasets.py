@@ -8,8 +8,6 @@ The controller stays as it is. After a few rounds, the API server rejects the ne
 quota would, so the Deployment reports the cause and the rest of the simulation continues.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.apps import Deployment, ReplicaSet
 from kcm_lite.api.meta import Object, controller_of, object_key
 from kcm_lite.api.request import Request

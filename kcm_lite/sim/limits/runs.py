@@ -1,7 +1,5 @@
 """Limit how far time advances. Idle time costs nothing, but each run of a CronJob takes memory."""
 
-from __future__ import annotations
-
 import heapq
 import math
 from collections import Counter

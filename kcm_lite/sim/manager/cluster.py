@@ -1,7 +1,5 @@
 """A simulated cluster whose controllers run in a controller manager with leader election."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Callable

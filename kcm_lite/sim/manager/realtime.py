@@ -3,8 +3,6 @@
 The cluster still uses a virtual clock, which is advanced to match the wall clock.
 """
 
-from __future__ import annotations
-
 import logging
 import threading
 import time

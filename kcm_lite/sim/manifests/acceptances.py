@@ -1,7 +1,5 @@
 """Read and write the entries of the file that accepts findings of ``--fail-on``."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Skip the workloads of a dump that were being deleted, because they must not get new pods."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, TypeVar
 

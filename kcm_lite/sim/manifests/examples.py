@@ -1,7 +1,5 @@
 """Built-in examples. A name such as ``example:web`` is accepted in place of a file path."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import kcm_lite

@@ -5,8 +5,6 @@ resource versions, UIDs, status and node assignments. An owner reference is kept
 was also exported, because the garbage collector would otherwise delete the object.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any

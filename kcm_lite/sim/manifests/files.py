@@ -1,7 +1,5 @@
 """Find the manifests and scenarios in files and directories."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Mapping

@@ -1,7 +1,5 @@
 """Recognize YAML files that are not manifests, and suggest how to render or convert them."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Look up kinds and controllers by their full or short names."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kcm_lite.api.kinds.lookup import Kinds

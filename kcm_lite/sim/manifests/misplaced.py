@@ -5,8 +5,6 @@ each container, which is three levels away. The nearest place wins. A level that
 not have yet counts twice.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Decode and validate manifests, including those of kinds that are not simulated."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar

@@ -4,8 +4,6 @@ It works on raw manifests, because the input often lacks the CRDs of these kinds
 therefore not been validated.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 

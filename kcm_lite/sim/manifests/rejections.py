@@ -1,7 +1,5 @@
 """Convert API validation errors into messages with suggested fixes."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from typing import Any

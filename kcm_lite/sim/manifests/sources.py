@@ -1,7 +1,5 @@
 """Read what `Cluster.apply` is given, as the command line does."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Mapping
 from io import IOBase

@@ -1,7 +1,5 @@
 """Say why a cluster skips a manifest."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kcm_lite.api.kinds.catalog import BUILT_IN, BUILT_IN_GROUPS

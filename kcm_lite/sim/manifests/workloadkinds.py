@@ -1,7 +1,5 @@
 """The kinds that run pods, grouped by how they end and whether they scale."""
 
-from __future__ import annotations
-
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import ReplicationController

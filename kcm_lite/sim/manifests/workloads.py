@@ -1,7 +1,5 @@
 """Short manifests for experiments."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kcm_lite.util.values import plain

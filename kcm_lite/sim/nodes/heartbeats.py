@@ -6,8 +6,6 @@ default), and the node lifecycle controller treats the Lease as renewed. See
 time of its last renewal, as it would appear in a real cluster.
 """
 
-from __future__ import annotations
-
 import math
 from contextlib import suppress
 from datetime import timedelta

@@ -15,8 +15,6 @@ load per pod. Scaling up does not reduce ``perPod``, whose times count from each
 See `Load` for the optional keys.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Node objects, and the node state that the scheduler and kubelets share."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from datetime import datetime

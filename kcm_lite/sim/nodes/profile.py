@@ -8,8 +8,6 @@ matching overrides apply in order.
 See "Kubelet settings" in *Scenario file reference* for all keys and their defaults.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from fractions import Fraction
 from functools import cache

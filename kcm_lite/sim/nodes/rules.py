@@ -1,7 +1,5 @@
 """The differences between the versions of a profile or a scenario, each under its own name."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, fields
 
 

@@ -1,7 +1,5 @@
 """The resources, labels and taints of simulated nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -3,8 +3,6 @@
 Each column shows the lowest availability in its interval, so that brief dips remain visible.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from itertools import count, groupby, pairwise

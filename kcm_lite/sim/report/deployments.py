@@ -7,8 +7,6 @@ A pod is available when it has been ready for ``minReadySeconds`` and is not ter
 (13, 8, 9.1)
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass

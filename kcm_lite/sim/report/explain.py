@@ -68,8 +68,6 @@ Explanations also include these details from other trace records:
 - Leases: acquisitions, takeovers after missed renewals, releases and failed updates.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """Read a run's writes and notes from its trace, and find the controllers of objects."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from functools import cache, partial
 from typing import Any, TypeVar, cast

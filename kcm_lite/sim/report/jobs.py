@@ -1,7 +1,5 @@
 """Reconstruct a Job's outcome, pod counts and backoff time from the trace."""
 
-from __future__ import annotations
-
 import msgspec
 
 from kcm_lite.api.batch import Job

@@ -6,8 +6,6 @@ Deployment gets a child's changes only for the period in which it owns that chil
 at 10 s and -1 at 20 s. The same rule carries them further up, to a custom resource for example.
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Iterable, Iterator

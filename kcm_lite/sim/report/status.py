@@ -1,7 +1,5 @@
 """What an object's status can say, and whether it is recent enough to be believed."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kcm_lite.api.apps import DaemonSet

@@ -1,7 +1,5 @@
 """Objects as ``kubectl get`` shows them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from datetime import datetime

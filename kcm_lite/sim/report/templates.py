@@ -1,7 +1,5 @@
 """Decide whether a change to a pod template calls for new pods."""
 
-from __future__ import annotations
-
 from kcm_lite.api.apps import StatefulSet
 from kcm_lite.api.core import PodTemplateSpec
 from kcm_lite.api.objects.semantic import POD_TEMPLATE, semantic_equal

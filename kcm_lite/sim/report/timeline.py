@@ -3,8 +3,6 @@
 The timeline is built only from the trace. Similar events in quick succession share one line.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence

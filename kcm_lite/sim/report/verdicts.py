@@ -1,7 +1,5 @@
 """Classify a workload as complete, progressing or failing by comparing its status and spec."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet

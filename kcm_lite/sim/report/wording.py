@@ -1,7 +1,5 @@
 """Format counts, names and taints in the same way in every report."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kcm_lite.api.core import Taint

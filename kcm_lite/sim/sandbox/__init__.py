@@ -4,8 +4,6 @@
 who owns an object's fields, and `programs` restarts a manager after a crash.
 """
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import logging

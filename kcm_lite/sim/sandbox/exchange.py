@@ -3,8 +3,6 @@
 This module has only what a sandbox does differently, which *Use the sandbox* lists.
 """
 
-from __future__ import annotations
-
 from contextlib import nullcontext, suppress
 from typing import Any
 

@@ -10,8 +10,6 @@ Before the second request, the journal replays the first one from the trace, and
 another manager owns ``color``. After a write has stored the entries, the server keeps them current.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import timedelta

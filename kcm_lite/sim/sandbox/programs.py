@@ -1,7 +1,5 @@
 """The programs of a sandbox's managers, each of which starts again after a crash."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Iterable
 from functools import partial
 from typing import Any, NamedTuple

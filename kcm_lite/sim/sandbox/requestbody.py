@@ -1,7 +1,5 @@
 """Pass a request's body through JSON, as an HTTP connection does."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

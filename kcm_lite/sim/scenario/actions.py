@@ -5,8 +5,6 @@ An action raises ``LookupError`` if it has no target, `CommandError` if kubectl 
 actions.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial

@@ -1,7 +1,5 @@
 """Refuse a scenario with too many runs of CronJobs as early as their number is certain."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kcm_lite.api.batch import CronJob

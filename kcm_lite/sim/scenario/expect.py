@@ -21,8 +21,6 @@ Each entry of ``expect`` has an optional time, a subject and a comparison::
 See *Scenario file reference* for all subjects, filters and comparisons.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping
 from functools import cache, partial

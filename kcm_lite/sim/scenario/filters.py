@@ -1,7 +1,5 @@
 """Filters for the assertions that count pods, Events, writes, syncs and rejected actions."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 

@@ -23,8 +23,6 @@ See *Scenario file reference* for all keys and placeholders. The package include
 editors, ``kcm_lite/scenario.schema.json``.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import re

@@ -1,7 +1,5 @@
 """Replace the placeholders of the scenario format."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any

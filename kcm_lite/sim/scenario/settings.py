@@ -1,7 +1,5 @@
 """Translate a scenario into the settings of its cluster, for every command."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kcm_lite.manager.featuregates import FeatureGates

@@ -5,8 +5,6 @@ cluster's state, such as a missing object or an exceeded quota, are recorded in 
 run continues.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass

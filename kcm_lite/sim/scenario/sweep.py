@@ -12,8 +12,6 @@ There are three kinds of setting:
   `SHORT`, by the field name alone (``maxSurge``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any

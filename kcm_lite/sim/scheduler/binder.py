@@ -1,7 +1,5 @@
 """Bind pods in priority order, preempt pods for those that do not fit, and retry the rest."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from contextlib import suppress

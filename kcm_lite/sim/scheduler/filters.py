@@ -3,8 +3,6 @@
 The filters follow the kube-scheduler filter plugins, with the same order and messages.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Mapping
 from typing import NamedTuple

@@ -4,8 +4,6 @@ Both are updated incrementally, because recounting for every pod would take hour
 cluster.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """What the scheduler knows about a pod, its requirements and the pods on a node."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Protocol
 

@@ -3,8 +3,6 @@
 See: the scheduler's plugin ``DefaultPreemption``.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack

@@ -4,8 +4,6 @@ Thousands of nodes usually form a few groups. Binding a pod moves only its node 
 the cost per pod does not depend on the size of the cluster.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, insort
 from collections.abc import Hashable, Iterable, Sequence
 

@@ -4,8 +4,6 @@ Upstream chooses randomly among the nodes with the highest score. Here they take
 are reproducible.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from typing import NamedTuple

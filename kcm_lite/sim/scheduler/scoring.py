@@ -6,8 +6,6 @@ See: the scheduler's plugins ``TaintToleration``, ``NodeAffinity``, ``NodeResour
 ``NodeResourcesBalancedAllocation``, ``PodTopologySpread`` and ``InterPodAffinity``.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from functools import lru_cache

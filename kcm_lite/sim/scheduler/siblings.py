@@ -3,8 +3,6 @@
 See: the scheduler's ``helper.DefaultSelector``.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from kcm_lite.api.apps import ReplicaSet, StatefulSet

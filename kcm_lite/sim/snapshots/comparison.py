@@ -4,8 +4,6 @@ The loader reproduces only the usual failures, on nodes that it may have to assu
 knows none of those rules, so it reports whatever they miss.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 

@@ -3,8 +3,6 @@
 The rules for each object are those of ``kcm-lite simulate``, in `adapted` and `Restorer`.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, field
 from functools import partial

@@ -1,7 +1,5 @@
 """Find the unschedulable pods of a dump that may get a node without anyone's help."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from datetime import datetime

@@ -1,7 +1,5 @@
 """Reproduce the failures and the placement of pods that were exported from a live cluster."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -4,8 +4,6 @@ Controllers observe applied objects one at a time. The output of ``kubectl get -
 as a whole instead, so that a Deployment keeps its ReplicaSet and a completed Job stays complete.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from datetime import datetime, timedelta

@@ -3,8 +3,6 @@
 See: kubernetes-csi ``external-provisioner``, ``external-resizer`` and ``external-attacher``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from functools import partial

@@ -3,8 +3,6 @@
 See: upstream ``pkg/kubelet/volumemanager``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import partial
 from typing import NamedTuple, cast

@@ -3,8 +3,6 @@
 See: the scheduler's plugins ``VolumeRestrictions``, ``VolumeBinding`` and ``VolumeZone``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ Manifests often rely on storage that is managed elsewhere. A PVC is therefore as
 and usable on every node, unless the cluster has what it takes to bind it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from itertools import islice
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """Remember what each pod waits for, so that a change retries only the pods that it concerns."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Sequence
 
 

@@ -1,7 +1,5 @@
 """Say why an object is in its state, in the words of ``kcm-lite simulate``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

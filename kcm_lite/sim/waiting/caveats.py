@@ -3,8 +3,6 @@
 `wait` warns about these, so they must be cheap to find, and a healthy run must have none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from fnmatch import fnmatchcase
 from typing import Any

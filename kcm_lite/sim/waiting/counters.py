@@ -6,8 +6,6 @@ because there are no pods yet. The status therefore records which counters the f
 what it compares them with.
 """
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Callable
 from dataclasses import dataclass

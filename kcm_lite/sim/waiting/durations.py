@@ -1,7 +1,5 @@
 """Say what the simulator assumes about the Jobs whose commands it does not know."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kcm_lite.api.batch import CronJob, Job

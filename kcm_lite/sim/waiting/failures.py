@@ -1,7 +1,5 @@
 """Find the failures that a status hides: Jobs that are gone, and pods that are ready for now."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

@@ -1,7 +1,5 @@
 """What `Cluster.wait` can wait for, and whether a status is recent enough to show it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from inspect import iscoroutinefunction

@@ -1,7 +1,5 @@
 """How long a run may take before it counts as never finishing."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from kcm_lite.api.apps import Deployment

@@ -5,8 +5,6 @@
 ``kcm-lite simulate``, so a cause that is added there appears in all of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -6,8 +6,6 @@ Deployment, and stops the clock at the one that is complete, say at 14.07 s. Bet
 time, the wait also checks whether anything can still happen.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kcm_lite.api.apps import DaemonSet, StatefulSet

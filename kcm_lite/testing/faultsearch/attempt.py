@@ -1,7 +1,5 @@
 """Play the whole workload once with a fault, and collect the differences that appear."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Collection, Sequence
 from traceback import walk_tb

@@ -1,7 +1,5 @@
 """The search as an assertion: its arguments, its progress and its report."""
 
-from __future__ import annotations
-
 import math
 import sys
 import time

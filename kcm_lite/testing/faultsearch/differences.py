@@ -1,7 +1,5 @@
 """The differences between two sets of flattened objects, without the values of Secrets."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence

@@ -4,8 +4,6 @@ Serving from this process lets the search kill the operator while the server is 
 write, and gives the workload the same `Cluster` as in virtual time.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -1,7 +1,5 @@
 """The faults that two runs without faults suggest, and their names."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import zip_longest
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """An object as a flat list of fields, and the changes to it that show no progress."""
 
-from __future__ import annotations
-
 import re
 import time
 from collections.abc import Iterable, Iterator, Mapping

@@ -5,8 +5,6 @@ that are equal within both runs, such as a password and its copy in a URL, share
 be equal within every other run too.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from difflib import SequenceMatcher

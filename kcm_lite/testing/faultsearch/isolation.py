@@ -1,7 +1,5 @@
 """Keep kubectl and other clients in the steps of a search away from the user's own cluster."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager

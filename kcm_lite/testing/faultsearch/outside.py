@@ -1,7 +1,5 @@
 """The user's fakes of outside services: their state, and the calls that change it."""
 
-from __future__ import annotations
-
 import inspect
 from asyncio import CancelledError
 from collections import deque

@@ -1,7 +1,5 @@
 """The text of the search's findings, and of its summary."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from itertools import groupby

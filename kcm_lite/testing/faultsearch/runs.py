@@ -1,7 +1,5 @@
 """One run of an operator: a new cluster, in which faults affect only that operator."""
 
-from __future__ import annotations
-
 import logging
 from asyncio import Task
 from collections.abc import Awaitable, Callable, Mapping

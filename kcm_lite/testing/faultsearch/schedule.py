@@ -17,8 +17,6 @@ For example, step 1 creates an object that the operator backs up at every full h
 The planning run is then past the time at which step 2 must begin, so a new run plans that step.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect
 from collections.abc import Callable, Sequence

@@ -1,7 +1,5 @@
 """Record two runs without faults, and decide for each fault whether it changes the outcome."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress

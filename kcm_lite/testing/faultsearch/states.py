@@ -4,8 +4,6 @@
 field or name, so this module learns them from two runs.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter, defaultdict

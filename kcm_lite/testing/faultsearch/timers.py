@@ -1,7 +1,5 @@
 """The timers of an operator in virtual time, which show whether it may have a schedule."""
 
-from __future__ import annotations
-
 import sys
 from asyncio import Future
 from collections.abc import Callable, Sequence

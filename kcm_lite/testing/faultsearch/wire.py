@@ -1,7 +1,5 @@
 """The operator's connection, which records what the operator does and injects its faults."""
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Play a workload in a run, and wait after each step until the operator has finished."""
 
-from __future__ import annotations
-
 import math
 import time
 from collections import defaultdict, deque

@@ -4,8 +4,6 @@ They read ``KUBECONFIG`` only once, on import, and keep a process-wide default c
 changing the environment is not enough.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable
 from contextlib import ExitStack

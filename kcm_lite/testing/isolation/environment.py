@@ -3,8 +3,6 @@
 If no cluster is being served, the clients cannot reach any cluster.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import tempfile

@@ -1,7 +1,5 @@
 """Patch modules, regardless of whether they have already been imported or are imported later."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager

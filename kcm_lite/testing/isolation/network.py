@@ -1,7 +1,5 @@
 """Find the clusters that the environment points to, and block requests and connections to them."""
 
-from __future__ import annotations
-
 import os
 import re
 import socket

@@ -1,7 +1,5 @@
 """Send requests to a served cluster as its administrator."""
 
-from __future__ import annotations
-
 import json
 import ssl
 from base64 import b64decode

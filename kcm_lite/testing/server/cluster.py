@@ -1,7 +1,5 @@
 """Start a served cluster, control it, and report its problems when it stops."""
 
-from __future__ import annotations
-
 import json
 import tempfile
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Start the ``kcm-lite serve`` subprocess, capture its output and report crashes."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

@@ -5,8 +5,6 @@ such as a pod, a key or a line of text. A chip can contain other chips, as a row
 values. A *beat* is one animation step: a message in transit and the changes that it causes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from typing import Any

@@ -5,8 +5,6 @@ every pod state, and the watch event that triggers each sync. When a controller 
 the animation shows the result but not the request. Syncs that change nothing are omitted.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@ The first step of each kind is explained in full and stays on screen long enough
 steps of that kind get a shorter sentence.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Render an animation as self-contained HTML that plays in notebooks and on static pages."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from html import escape

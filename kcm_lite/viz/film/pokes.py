@@ -1,7 +1,5 @@
 """The landing page's scenarios: a Deployment with six pods, and what a visitor can do to it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, NamedTuple
 

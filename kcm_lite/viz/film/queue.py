@@ -3,8 +3,6 @@
 A delayed key appears only when its delay expires.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kcm_lite.trace import QueueOp

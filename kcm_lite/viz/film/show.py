@@ -9,8 +9,6 @@
 Film of A new shop: 8 steps
 """
 
-from __future__ import annotations
-
 from kcm_lite.trace import QueueOp, Trace
 from kcm_lite.util.values import plain_arguments
 from kcm_lite.viz.film.beats import Run

@@ -9,8 +9,6 @@ A reader's manager can have another rule. Its backoff lasts until it next tries 
 unless a fault, a restart or an edit of the Job could also explain the delay.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, field
 from itertools import pairwise, takewhile

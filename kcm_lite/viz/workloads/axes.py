@@ -1,7 +1,5 @@
 """The time axes of `plot`. The data is always in seconds, so that users can add their own."""
 
-from __future__ import annotations
-
 from kcm_lite.viz.figures import STEPS, time_axis
 from kcm_lite.viz.parts import Json
 

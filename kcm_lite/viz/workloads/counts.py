@@ -1,7 +1,5 @@
 """Count a workload's pods over time. The pods themselves are counted, because a status lags."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from typing import Any
 

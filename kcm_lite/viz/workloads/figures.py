@@ -1,7 +1,5 @@
 """The figures of `plot`, as plotly.js JSON."""
 
-from __future__ import annotations
-
 import textwrap
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """The last step of `plot`. This module imports little, because every run on the site needs it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from importlib import import_module
 from typing import Any

@@ -1,7 +1,5 @@
 """The DataFrames of `to_pandas`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pandas as pd

@@ -1,7 +1,5 @@
 """Report the standalone pods and ReplicaSets that a controller adopted, and may have deleted."""
 
-from __future__ import annotations
-
 from kcm_lite.api.apps import ReplicaSet
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import controller_of

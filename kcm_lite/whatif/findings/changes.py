@@ -3,8 +3,6 @@
 The report names fields but never their values, because the object can be a Secret.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 

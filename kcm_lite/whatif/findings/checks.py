@@ -4,8 +4,6 @@ A regression is a finding that the new manifests cause. To recognize the problem
 manifests already have, a second simulation restarts every workload instead of upgrading it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 from weakref import WeakKeyDictionary

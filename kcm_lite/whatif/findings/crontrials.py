@@ -1,7 +1,5 @@
 """Find the CronJobs that cannot run after an upgrade, even if the run ends before they are due."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 
 from kcm_lite.api.batch import CronJob, Job

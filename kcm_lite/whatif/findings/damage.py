@@ -1,7 +1,5 @@
 """Find the damage that an upgrade leaves behind although its rollouts finish."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """Find what fails the checks ``stuck``, ``rejected`` and ``outage``."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kcm_lite.api.core import Pod

@@ -1,7 +1,5 @@
 """What the checks of ``--fail-on`` find."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

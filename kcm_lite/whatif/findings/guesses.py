@@ -4,8 +4,6 @@ Nothing in a manifest says how long ``python migrate.py`` runs, or whether it su
 mark, "Complete after 12.0 s" would look like a result.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Report what Helm did besides applying objects: its status, its hooks and its deletions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 

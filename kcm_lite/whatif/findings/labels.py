@@ -1,7 +1,5 @@
 """Name objects and quote errors in the report on an apply."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """Find the data that an upgrade deletes, or leaves behind in a volume that nobody mounts."""
 
-from __future__ import annotations
-
 from kcm_lite.api.batch import CronJob
 from kcm_lite.api.objects.paths import value_at
 from kcm_lite.sim.actions.helm import CONTENTS

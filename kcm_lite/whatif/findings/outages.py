@@ -1,7 +1,5 @@
 """Find the periods during which a Service has no ready endpoint."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Find the StatefulSets that cannot roll out a corrected template because an old pod is broken."""
 
-from __future__ import annotations
-
 from kcm_lite.api.apps import ROLLING_UPDATE, StatefulSet
 from kcm_lite.api.core import Pod
 from kcm_lite.api.objects.conditions import is_ready

@@ -1,7 +1,5 @@
 """Decide whether a gap in availability is the intended effect of ``strategy: Recreate``."""
 
-from __future__ import annotations
-
 from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.services import Service
 from kcm_lite.sim.manifests.acceptances import Ref

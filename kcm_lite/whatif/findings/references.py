@@ -1,7 +1,5 @@
 """Find the references that resolved before an upgrade, but do not afterward."""
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Iterator, Mapping
 from typing import Any

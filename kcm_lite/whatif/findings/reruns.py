@@ -1,7 +1,5 @@
 """Repeat a run with variations, so that the checks can compare the results."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Compare a run of ``simulate`` with the dump that it resumes, for the notes and ``--fail-on``."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import Any

@@ -1,7 +1,5 @@
 """Say where the checks of ``--fail-on`` have had nothing to judge."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from kcm_lite.api.apps import Deployment

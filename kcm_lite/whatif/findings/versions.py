@@ -1,7 +1,5 @@
 """The state of a cluster before and after ``--apply``, which the checks for damage compare."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from functools import cached_property

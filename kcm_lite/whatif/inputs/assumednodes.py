@@ -4,8 +4,6 @@ That version runs today, so its cluster has such nodes. Workloads with conflicti
 separate pools of nodes.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace

@@ -1,7 +1,5 @@
 """The default load for HorizontalPodAutoscalers (HPAs) whose scenario defines none."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Validate the manifests that a run starts with, which are the old version of an upgrade."""
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Iterable
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Rendered manifests do not always show enough, so such a problem may only be a warning.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kcm_lite.api.codec.yaml import Document

@@ -1,7 +1,5 @@
 """Choose a run's nodes: from manifests, from the pods of a dump, or generated."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from kcm_lite.api.core import Node

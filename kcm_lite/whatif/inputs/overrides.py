@@ -3,8 +3,6 @@
 By default, Job pods without a trivial command succeed after `JOB_DURATION` seconds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import replace as with_fields
 

@@ -1,7 +1,5 @@
 """Plan a run from the what-if options: its actions, its pods' behavior and its length."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace as with_fields
 

@@ -3,8 +3,6 @@
 The what-if options, such as ``--set-image`` and ``--fail``, apply to one workload, the *target*.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from fractions import Fraction
 

@@ -5,8 +5,6 @@
 ``upgrade`` relates ``--apply`` to those objects, and ``plan`` applies the what-if options.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 

@@ -4,8 +4,6 @@
 their ``templates`` or ``crds`` folder.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from collections.abc import Iterable, Sequence

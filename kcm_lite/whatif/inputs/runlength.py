@@ -1,7 +1,5 @@
 """Decide how long a run without a scenario lasts."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace as with_fields

@@ -1,7 +1,5 @@
 """Read the files that the command names, and tell the scenario from the manifests."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property

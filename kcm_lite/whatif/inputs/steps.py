@@ -1,7 +1,5 @@
 """Turn ``--apply``, ``--set-image``, ``--scale`` and ``--do`` into timed actions."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace as with_fields
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Choose the workload that the what-if options apply to."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from kcm_lite.api.apps import Deployment, ReplicaSet

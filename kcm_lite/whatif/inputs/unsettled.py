@@ -4,8 +4,6 @@ A Deployment that was exported with 2 of 3 pods available may have been starting
 may have been stuck for an hour. The simulation assumes the former, so its success proves nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 

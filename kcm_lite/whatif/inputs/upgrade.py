@@ -1,7 +1,5 @@
 """Relate the manifests of ``--apply`` to those that are already running."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace

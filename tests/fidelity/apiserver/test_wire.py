@@ -1,7 +1,5 @@
 """Answers of a real API server, compared with ours; see `tests.fidelity.apiserver.wire`."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -5,8 +5,6 @@ differences, and last how many exchanges passed. The file, compressed or not, is
 to lists of exchanges; each group runs in a fresh namespace.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gzip
 import json

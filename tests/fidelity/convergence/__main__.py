@@ -13,8 +13,6 @@ In a scenario with more writes than ``--points``, the faults are evenly spaced.
 controllers do not guard against it, so many of its runs fail.
 """
 
-from __future__ import annotations
-
 import argparse
 import os
 import sys

@@ -3,8 +3,6 @@
 No cause excuses a violated invariant or an unstable final state, and each is tied to one fault.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass

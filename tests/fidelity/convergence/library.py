@@ -1,7 +1,5 @@
 """The scenarios of the library: recorded runs, cases, examples."""
 
-from __future__ import annotations
-
 import fnmatch
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """A fault after one write of the manager, and whether the run came out as without it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

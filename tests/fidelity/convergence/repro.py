@@ -1,7 +1,5 @@
 """The smallest scenario file that shows a failure."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path

@@ -7,8 +7,6 @@ Runs with a fault after the k-th write, for many k, share their beginning: one r
 where each fault begins. What comes out is the same as with ``afterWrite: k`` in a scenario file.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import os

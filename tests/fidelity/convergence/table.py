@@ -1,7 +1,5 @@
 """The table of a run of the harness, as the book shows it."""
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 All scenarios and points: ``python -m tests.fidelity.convergence`` (see there).
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter

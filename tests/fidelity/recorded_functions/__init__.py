@@ -6,8 +6,6 @@ that takes from a recorded ``out`` what a rule leaves out on purpose. A file tha
 no cases has a function in ``TABLES`` instead, which takes it apart.
 """
 
-from __future__ import annotations
-
 import gzip
 import importlib
 import json

@@ -1,7 +1,5 @@
 """python -m tests.fidelity.recorded_functions [DIR] [--only GLOB ...] [--score FILE]."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from pathlib import Path

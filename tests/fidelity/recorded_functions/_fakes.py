@@ -1,7 +1,5 @@
 """What the vectors of several controllers are played with: a clock's start, a queue, a recorder."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Any

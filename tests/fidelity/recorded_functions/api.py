@@ -1,7 +1,5 @@
 """Vectors of selectors, int-or-percent, names, defaulting and validation."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """Vectors of autoscalers: how many pods a metric asks for, and how fast that may change."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Vectors of CronJobs: schedules, missed runs, whole syncs."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import datetime
 from typing import Any, cast

@@ -1,7 +1,5 @@
 """Vectors of the DaemonSet controller: which nodes run a pod, and which pods must go."""
 
-from __future__ import annotations
-
 from typing import cast
 
 import msgspec

@@ -1,7 +1,5 @@
 """Vectors of Deployments: their arithmetic, their annotations, and whole syncs."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass, field
 from typing import Any, cast

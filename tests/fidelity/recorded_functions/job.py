@@ -1,7 +1,5 @@
 """Vectors of Jobs: indexes, back-off, policies, predicates, whole syncs, and what ends them."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Leader election against client-go's: three electors, one lease."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from datetime import datetime
 from typing import Any

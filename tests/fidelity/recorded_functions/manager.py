@@ -4,8 +4,6 @@ They were recorded from OpenShift's build. What only that build has must be unkn
 its answer is marked as not upstream's, ours must be that of an upstream release.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """Vectors of nodes in trouble: their health, their zones, and what becomes of their pods."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import Any, cast

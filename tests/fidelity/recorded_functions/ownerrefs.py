@@ -1,7 +1,5 @@
 """Vectors of the reference manager."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Vectors of what ReplicaSets stand on, and of their status and whole syncs."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Vectors of the StatefulSet controller: one update of a set whose pods are in any state."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import dataclass, field
 from typing import Any, cast

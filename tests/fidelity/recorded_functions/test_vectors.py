@@ -1,7 +1,5 @@
 """Every vector of upstream's own functions that the project holds, and the replay command."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from functools import cache

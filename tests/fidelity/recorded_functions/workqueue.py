@@ -1,7 +1,5 @@
 """Work queues and rate limiters against client-go's."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kcm_lite.client.ratelimit import (

@@ -7,8 +7,6 @@ One line per run with its strict, fair and time parts; a run whose kinds or cont
 built yet is skipped. Exit 1 when a run failed, 2 when DIR or a file in it cannot be used.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 from collections.abc import Sequence

@@ -8,8 +8,6 @@ times   Where a fair part is equal, its times must match within the sum of `tole
         not compared at all if the recording machine's throughput or a race set the pace.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Canonical names for what a control plane makes up: pods, ReplicaSets, hashes, uids."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Any, NamedTuple

@@ -5,8 +5,6 @@ ReplicaSets ``<deployment>-rs<n>``, template hashes ``hash<n>``. Of each object 
 controllers work with is kept.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Collection, Iterator, Mapping

@@ -5,8 +5,6 @@ format. A *part* is a view of it that leaves out what does not count: times, whi
 apart, and in the fair parts whatever depends on latencies only.
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from typing import Any

@@ -1,7 +1,5 @@
 """Find recorded runs, replay their scenarios in the simulator, and judge the outcome."""
 
-from __future__ import annotations
-
 import fnmatch
 import gzip
 import json

@@ -1,7 +1,5 @@
 """The salient state of an object: what controllers read and write, without what is noise."""
 
-from __future__ import annotations
-
 from datetime import datetime
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Services on a real control plane: the same steps lead to the same endpoints here."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from collections.abc import Iterable, Mapping

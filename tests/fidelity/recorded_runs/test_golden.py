@@ -1,7 +1,5 @@
 """The recorded runs of a real control plane, replayed; and the comparison itself, tested."""
 
-from __future__ import annotations
-
 import copy
 import json
 from functools import cache

@@ -1,7 +1,5 @@
 """Cron schedules: how they are read, and what clock changes do to them."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import Any
 

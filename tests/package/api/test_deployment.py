@@ -1,7 +1,5 @@
 """Deployments in the API: defaults, generations, and validation beyond the vectors."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

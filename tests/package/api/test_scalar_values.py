@@ -1,7 +1,5 @@
 """Quantities, int-or-percent, names, and Go's way to print values."""
 
-from __future__ import annotations
-
 import random
 from fractions import Fraction
 from http import HTTPStatus

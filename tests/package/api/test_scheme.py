@@ -1,7 +1,5 @@
 """Kinds that join: what cannot, and what is known of one that did."""
 
-from __future__ import annotations
-
 import asyncio
 import weakref
 from collections.abc import Iterator

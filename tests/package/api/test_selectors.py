@@ -1,7 +1,5 @@
 """Label and field selectors."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """What must hold in every history, checked on random ones."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from hypothesis import given, settings

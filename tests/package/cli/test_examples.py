@@ -1,7 +1,5 @@
 """The examples run, and so do the commands in their comments."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from pathlib import Path

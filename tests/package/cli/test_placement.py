@@ -1,7 +1,5 @@
 """What the command line says of pods without a node, and how it describes nodes."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

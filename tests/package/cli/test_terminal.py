@@ -1,7 +1,5 @@
 """On a terminal the answer comes first; what is cut, wrapped, drawn and coloured there."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

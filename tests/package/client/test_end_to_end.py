@@ -1,7 +1,5 @@
 """Informers and recorders against the real API server, over a wire that breaks."""
 
-from __future__ import annotations
-
 import random
 from typing import Any
 

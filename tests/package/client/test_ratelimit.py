@@ -1,7 +1,5 @@
 """Rate limiters: the delays, the overflow rules, and what a token bucket lets through."""
 
-from __future__ import annotations
-
 import asyncio
 import doctest
 from math import inf

@@ -1,7 +1,5 @@
 """The work queue: what it promises, in the small and under random storms."""
 
-from __future__ import annotations
-
 import asyncio
 import doctest
 import os

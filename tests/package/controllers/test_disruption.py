@@ -1,7 +1,5 @@
 """Disruption budgets: how many pods their owners want, and what happens if that is unknown."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Services and their endpoints: who is in, in which slice, and what is written when."""
 
-from __future__ import annotations
-
 import random
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What the controllers count, by the numbers, as the official parser reads it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

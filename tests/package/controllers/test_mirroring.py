@@ -1,7 +1,5 @@
 """Endpoints written by hand: their copies in slices follow them, and nobody else gets any."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from typing import Any

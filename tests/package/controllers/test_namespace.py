@@ -1,7 +1,5 @@
 """The namespace controller: what goes when, what holds a namespace up, and what it says of that."""
 
-from __future__ import annotations
-
 import pytest
 
 from kcm_lite.api.core import Namespace, Node, Pod

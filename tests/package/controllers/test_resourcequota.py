@@ -1,7 +1,5 @@
 """The quota controller counts again when something is gone; admission counts what comes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The root certificate in every namespace: put there, put back, and nowhere if nobody knows one."""
 
-from __future__ import annotations
-
 import random
 from datetime import UTC, datetime
 from pathlib import Path

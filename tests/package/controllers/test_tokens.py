@@ -1,7 +1,5 @@
 """Secrets for the tokens of service accounts: filled, put right, gone with their account."""
 
-from __future__ import annotations
-
 import json
 import random
 import subprocess

@@ -1,7 +1,5 @@
 """The order of victims: criteria, words, and what holds for any pods."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 
 import pytest

@@ -1,7 +1,5 @@
 """Validation, what options name, the way from options to a config, and the command."""
 
-from __future__ import annotations
-
 import ssl
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Feature gates: their table, what a release has on, what may be set."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from itertools import permutations

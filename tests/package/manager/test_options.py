@@ -1,7 +1,5 @@
 """The table of settings, the values of flags, how a command line is read, and the help."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

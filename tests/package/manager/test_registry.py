@@ -1,7 +1,5 @@
 """Which controllers there are and run, and how a manager builds them."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 from dataclasses import fields

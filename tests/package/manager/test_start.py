@@ -1,7 +1,5 @@
 """What the start and the end of a manager promise."""
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Callable

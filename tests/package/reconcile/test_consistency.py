@@ -1,7 +1,5 @@
 """The read-your-writes guard."""
 
-from __future__ import annotations
-
 import doctest
 
 import pytest

@@ -1,7 +1,5 @@
 """A bug in a controller that runs in real time: the process says so and ends."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

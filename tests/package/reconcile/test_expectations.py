@@ -1,7 +1,5 @@
 """Expectations: counts, expiry, deletions by key; against a model under random operations."""
 
-from __future__ import annotations
-
 import doctest
 
 import pytest

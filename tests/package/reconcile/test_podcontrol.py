@@ -1,7 +1,5 @@
 """Pods from templates, and the events that tell of them."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any, cast
 

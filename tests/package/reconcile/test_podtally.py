@@ -1,7 +1,5 @@
 """The tally of pods: always what counting one by one would give."""
 
-from __future__ import annotations
-
 from collections import Counter
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Adoption and release: the four answers, the one question, the errors."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import UTC, datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """Slow start: batch sizes, where it stops, what it returns."""
 
-from __future__ import annotations
-
 import asyncio
 
 import pytest

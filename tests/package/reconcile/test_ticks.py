@@ -1,7 +1,5 @@
 """Periodic loops look when upstream's would, and only if there is a reason to."""
 
-from __future__ import annotations
-
 import pytest
 
 from kcm_lite.clock import VirtualClock

@@ -1,7 +1,5 @@
 """Workers: success, errors, bugs, restarts and the end."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any

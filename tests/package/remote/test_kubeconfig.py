@@ -1,7 +1,5 @@
 """Kubeconfigs, and the credentials that they lead to."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from base64 import b64encode

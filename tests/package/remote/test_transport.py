@@ -1,7 +1,5 @@
 """The transport against a server that does what real ones do: pages, forgets, refuses, breaks."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import socket

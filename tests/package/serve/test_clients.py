@@ -1,7 +1,5 @@
 """kubectl, helm, the official client and a kopf operator, against ``kcm-lite serve``."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Kinds without a class: custom resources, and what charts bring along."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any, ClassVar
 

@@ -1,7 +1,5 @@
 """What kubectl shows and says: columns, warnings, refused patches, what the server fills in."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from base64 import b64encode

@@ -1,7 +1,5 @@
 """What ``kcm-lite serve`` makes of its command line."""
 
-from __future__ import annotations
-
 import json
 from argparse import Namespace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """``kubectl apply``: what it sets, what it takes away, and what it leaves to others."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any, ClassVar

@@ -1,7 +1,5 @@
 """Kinds and controllers of one's own in a cluster, as the example and a reader would have them."""
 
-from __future__ import annotations
-
 import runpy
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Scenarios at random: no controller fails, every promise is kept, and what settles lasts."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import closing, suppress
 from typing import Any

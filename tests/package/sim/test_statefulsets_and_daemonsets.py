@@ -1,7 +1,5 @@
 """StatefulSets and DaemonSets for people: verdicts, rollouts, what holds them up."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 import pytest

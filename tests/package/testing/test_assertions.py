@@ -1,7 +1,5 @@
 """Assertions about a run: each holds on a good run, and names moment and numbers of a bad one."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

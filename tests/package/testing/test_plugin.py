@@ -1,7 +1,5 @@
 """The pytest plugin in a pytest of its own, as users have it."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Pods of a served cluster, counted from outside."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -6,6 +6,7 @@ import inspect
 import io
 import json
 import re
+from annotationlib import Format
 from contextlib import redirect_stdout
 from unittest.mock import patch
 
@@ -296,7 +297,9 @@ def fault_calls():
 
 def numeric_arguments(function):
     try:
-        parameters = inspect.signature(function).parameters.values()
+        parameters = inspect.signature(
+            function, annotation_format=Format.STRING
+        ).parameters.values()
     except TypeError, ValueError:  # such as an exception without its own constructor
         return []
     typed = {p.name: str(p.annotation) for p in parameters if not p.name.startswith("_")}

@@ -1,7 +1,5 @@
 """Functions that sweeps call in other processes: what is sent there must be importable."""
 
-from __future__ import annotations
-
 import os
 import time
 from typing import Any

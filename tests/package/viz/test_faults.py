@@ -1,7 +1,5 @@
 """Runs with faults, drawn and told: the counts are true, the bands are where the faults were."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The picture of the ownership graph."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 
 from kcm_lite.api.core import ConfigMap

@@ -1,7 +1,5 @@
 """The pictures of a run are made where neither pandas nor plotly is installed."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Space-time diagrams: one arrow a record, lanes in order, nothing lost."""
 
-from __future__ import annotations
-
 from kcm_lite.trace import (
     ApiWrite,
 )

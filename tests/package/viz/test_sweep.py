@@ -1,5 +1,3 @@
-from __future__ import annotations
-
 import io
 import multiprocessing
 import os
@@ -82,6 +80,13 @@ def test_works_however_processes_are_started(method: str) -> None:
         frame = sweep(both, {"a": range(6)}, executor)
     assert frame["sum"].tolist() == [1, 2, 3, 4, 5, 6]
     assert os.getpid() not in set(frame["pid"])
+
+
+def test_an_annotation_can_name_what_only_type_checkers_import() -> None:
+    def double(a: Replicas) -> Replicas:  # noqa: F821
+        return 2 * a
+
+    assert sweep(double, {"a": [1, 2]}).iloc[:, -1].tolist() == [2, 4]
 
 
 def test_the_executor_stays_open(pool: Executor) -> None:

@@ -5,8 +5,6 @@ To update the scripts and styles of a site that is already built, run this in th
     PYTHONPATH=tools python -c "from kcm_book.assets import bundle; bundle.refresh()"
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Mapping

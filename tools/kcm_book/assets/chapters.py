@@ -1,7 +1,5 @@
 """Pack the first part for the browser, where a cell needs the code of the chapters before it."""
 
-from __future__ import annotations
-
 import json
 import zipfile
 from pathlib import Path

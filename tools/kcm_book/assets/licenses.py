@@ -12,8 +12,6 @@ them when you upgrade Pyodide, plotly.js or the theme. They were copied from the
 - HACL*: the notice in CPython's ``Modules/_hacl``
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from importlib import metadata
 from pathlib import Path

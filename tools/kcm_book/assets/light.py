@@ -4,8 +4,6 @@ Plots get the smallest bundle of plotly that draws them. The theme's style sheet
 classes that the site does not have; its icons, a script of 1.5 MB, become pictures in the sheet.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

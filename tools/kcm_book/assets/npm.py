@@ -4,8 +4,6 @@ Npm's own configuration says which registry is asked. Offline, the site is built
 package.
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import shutil

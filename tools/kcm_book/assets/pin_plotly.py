@@ -1,7 +1,5 @@
 """Find the newest Plotly whose plotly.js the site can get from npm, for ``make pins``."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

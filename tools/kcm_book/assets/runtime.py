@@ -16,8 +16,6 @@ another Python, also change these, or ``tests/tools/test_python_version.py`` fai
 After any upgrade of Pyodide, check the copied licenses that ``licenses.py`` describes.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

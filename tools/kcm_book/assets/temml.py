@@ -1,7 +1,5 @@
 """Run Temml, which converts TeX to MathML. Only a book that has formulas downloads it."""
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

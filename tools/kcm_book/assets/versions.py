@@ -5,8 +5,6 @@ run the old worker with the new Python modules. Sphinx adds ``?v=`` only to the 
 registered with it and exist when it writes the page.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Iterable

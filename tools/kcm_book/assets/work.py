@@ -1,7 +1,5 @@
 """What the site needs to save and load a reader's work; the scripts are in ``web/work/``."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

@@ -4,8 +4,6 @@ For example, a widget's cell has plotting code and three outputs from ``make exp
 is left out, and the outputs become a line with the settings, an image and its caption.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import re

@@ -1,7 +1,5 @@
 """Build the EPUB in a Sphinx project of its own, for which this module is the extension."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

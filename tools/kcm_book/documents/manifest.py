@@ -1,7 +1,5 @@
 """Complete the manifest of Sphinx's EPUB, which must say which pages have MathML or SVG."""
 
-from __future__ import annotations
-
 import re
 from html import unescape
 from pathlib import Path

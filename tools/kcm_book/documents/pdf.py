@@ -1,7 +1,5 @@
 """Join the EPUB's pages, and print them with Chromium."""
 
-from __future__ import annotations
-
 import json
 from io import BytesIO
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Run a notebook as a reader would, for the record of a release and for the tests."""
 
-from __future__ import annotations
-
 import atexit
 import re
 import sys

@@ -3,8 +3,6 @@
 jupyter-cache compares only a notebook's own cells.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from weakref import WeakKeyDictionary
 

@@ -1,7 +1,5 @@
 """A notebook client that never has two requests in flight."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from nbclient import NotebookClient

@@ -3,8 +3,6 @@
 MyST-NB alone executes one notebook at a time and has no way to configure the kernel's transport.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 import signal

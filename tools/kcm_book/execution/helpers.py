@@ -5,8 +5,6 @@ with ``is_active``, which they import from there. A change to that function in c
 runs chapter 1, whereas a change to ``deletion_rank`` in the same module does not.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterable, Iterator, Mapping

@@ -11,8 +11,6 @@ through code that we do not know, so it depends on all of it.
 This module does not import Sphinx, which would take longer than an export that runs nothing.
 """
 
-from __future__ import annotations
-
 import ast
 import json
 import pickle

@@ -1,7 +1,5 @@
 """Start kernels as copies of one process, which saves each of them a second of imports."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

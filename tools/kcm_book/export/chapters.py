@@ -4,8 +4,6 @@ A chapter is a notebook such as ``10_cleanup.ipynb`` that exports to ``mini``. R
 its number and its name, so neither can change after a release.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sys

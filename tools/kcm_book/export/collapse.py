@@ -4,8 +4,6 @@ JupyterLab ignores the tags that fold or remove code on the site, so this step s
 metadata.jupyter.source_hidden to match. Exported cells stay visible, because readers edit them.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Draw plotly figures as PNG images, for the outputs that are saved in notebooks."""
 
-from __future__ import annotations
-
 import base64
 import os
 import shutil

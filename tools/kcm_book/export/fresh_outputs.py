@@ -7,8 +7,6 @@ A fresh clone has no fingerprints, so it computes them from the commit that it s
 checked that commit's outputs.
 """
 
-from __future__ import annotations
-
 import ast
 import io
 import json

@@ -1,7 +1,5 @@
 """Give a plot's series dashes and patterns, because their colors print as similar grays."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from copy import deepcopy
 from itertools import cycle

@@ -5,8 +5,6 @@ text, and a plot or a widget becomes a PNG image. Pixels differ between machines
 the digest of its figure's data, and is drawn again only when that changes.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -4,8 +4,6 @@ A reader takes a minute for 200 words or for 15 lines of code. Folded code and t
 at the end of a page do not count.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable

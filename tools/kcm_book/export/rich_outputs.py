@@ -3,8 +3,6 @@
 Two runs must save the same bytes, so memory addresses, random IDs and dates are removed.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

@@ -5,8 +5,6 @@ This step also adds the IDs of their plain cells to ``examples.json``, and write
 by which the cells of a reader's notebook are recognized, and the list of their images.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -1,7 +1,5 @@
 """Remove what a run in Jupyter leaves in a notebook, such as its execution counts."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from copy import deepcopy
 from pathlib import Path

@@ -19,8 +19,6 @@ Input that would lose or misplace code is refused, naming notebook and cell, bef
 is written (exit 2).
 """
 
-from __future__ import annotations
-
 import ast
 import difflib
 import io

@@ -1,7 +1,5 @@
 """Find the saved outputs in which the book's own code fails a check."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

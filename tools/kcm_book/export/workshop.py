@@ -13,8 +13,6 @@ This one takes 2 + 2 minutes of talking, and 2 for the question. Each link must 
 right kind, and the question's cell must have the controls to set, or the code to change.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

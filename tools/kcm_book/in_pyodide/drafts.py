@@ -4,8 +4,6 @@ The site has only the current pages, so a run always merges. Each draft has the 
 started, and the stamp of its edition.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The notices about experiments on the site, where each run starts again from the cells' text."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Sequence
 

@@ -3,8 +3,6 @@
 There `kcm_live_worker.mjs` imports it. Everything that it returns is text or numbers, never HTML.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import shlex

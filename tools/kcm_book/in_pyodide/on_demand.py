@@ -1,7 +1,5 @@
 """Download rarely used modules on their first import; `kcm_live_worker.mjs` imports this module."""
 
-from __future__ import annotations
-
 import encodings
 import json
 import sys

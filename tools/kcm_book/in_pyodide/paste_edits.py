@@ -4,8 +4,6 @@ The lines come from the trace, and not from the form. So they also cover a new v
 actions under *More options*, and omit a change that the API server has rejected.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kcm_lite.api.meta import Object

@@ -5,8 +5,6 @@ Suppose that a reader pastes two Deployments, chooses ``web`` and its container 
 If a message then names ``--set-image``, the reader sees "New image" in its place.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator
 from contextlib import suppress

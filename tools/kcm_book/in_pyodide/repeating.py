@@ -1,7 +1,5 @@
 """Repeat an edit in the later versions of its definitions, for ``web/chapter/repeat.mjs``."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Sequence
 from typing import Any
 

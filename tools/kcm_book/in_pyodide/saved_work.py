@@ -3,8 +3,6 @@
 None of their code runs. ``web/work/load.mjs`` describes the result, and turns it into drafts.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Summarize a check for the page, which remembers it; `in_chapter` imports this module."""
 
-from __future__ import annotations
-
 from kcm_lite.notebook.rules.result import PASSED, CheckResult
 
 

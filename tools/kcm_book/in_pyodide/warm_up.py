@@ -4,8 +4,6 @@ Each function yields between its steps, so that a run does not have to wait for 
 They run only the book's code, because the reader's may be unfinished or never return.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import closing

@@ -5,8 +5,6 @@ one from 0 to 10 have 341 combinations, so each keeps only some of its steps: it
 value, those in the cell's ``site_steps`` metadata, and as many others as `MAX_FIGURES` allows.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Mapping, Sequence
 from itertools import pairwise

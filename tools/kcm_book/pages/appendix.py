@@ -1,7 +1,5 @@
 """Fold the rest of a section on the site, from a marker that JupyterLab does not show."""
 
-from __future__ import annotations
-
 import re
 from html import escape
 

@@ -4,8 +4,6 @@ That is JupyterLab's form, so the same link works there. On the site, it opens a
 first drawing of a Markdown cell.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What the site calls each cell, because a reader never sees a cell's ID."""
 
-from __future__ import annotations
-
 import json
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

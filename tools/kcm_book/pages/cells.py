@@ -1,7 +1,5 @@
 """What becomes of a notebook's cells: the badge of exported code, figures and Explorers."""
 
-from __future__ import annotations
-
 import json
 import re
 from copy import copy

@@ -1,7 +1,5 @@
 """The cells that judge a reader's code. The *My manager* panel lists those of the first part."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

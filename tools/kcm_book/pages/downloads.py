@@ -1,7 +1,5 @@
 """Offer the PDF and the EPUB on the home page, if ``tools/documents.py`` has built them."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from collections.abc import Iterable

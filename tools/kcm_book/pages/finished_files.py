@@ -1,7 +1,5 @@
 """End a chapter of the first part with the files that it has changed, as they stand at its end."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -5,8 +5,6 @@ folded: it is either part of the lesson, or in the closed section at the end of 
 says what is inside and how long it is. Downloaded notebooks are not changed.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 

@@ -1,7 +1,5 @@
 """The images in a page's Markdown: on the site, in its notebook to download, and in documents."""
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

@@ -4,8 +4,6 @@ The site serves everything itself, and a page loads it only when its reader asks
 are not available the book is built without, and the page leads to the command line instead.
 """
 
-from __future__ import annotations
-
 import json
 import posixpath
 from html import escape

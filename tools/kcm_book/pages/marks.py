@@ -1,7 +1,5 @@
 """The text with which an exported cell is compared, so that only its changes to code are marked."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kcm_lite.workbook.cells import Cell

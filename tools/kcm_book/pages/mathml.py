@@ -3,8 +3,6 @@
 Temml converts them. Docutils, which knows less of TeX, is the fallback.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from html import escape

@@ -4,8 +4,6 @@
 replace entries with ``kcm_moved`` in ``_config.yml``.
 """
 
-from __future__ import annotations
-
 from html import escape
 from pathlib import Path, PurePosixPath
 from posixpath import relpath

@@ -1,7 +1,5 @@
 """Build the sidebar's list of pages with less work than the theme, and open its first part."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from functools import cache

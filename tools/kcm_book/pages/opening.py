@@ -3,8 +3,6 @@
 In the notebook it cannot come first, because its code depends on the cells above it.
 """
 
-from __future__ import annotations
-
 from docutils import nodes
 from sphinx.transforms.post_transforms import SphinxPostTransform
 from sphinx.util import logging

@@ -1,7 +1,5 @@
 """The pages of the first part: badges, links between cells, and what the page's scripts read."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from html import escape

@@ -1,7 +1,5 @@
 """Say which cells outside the first part have a Run button, and where the others run."""
 
-from __future__ import annotations
-
 from docutils import nodes
 from sphinx.transforms.post_transforms import SphinxPostTransform
 

@@ -3,8 +3,6 @@
 For example: "Settings: surge 3. Last values: active, pods 10 at seconds 42.5."
 """
 
-from __future__ import annotations
-
 import base64
 from collections.abc import Iterator
 from typing import Any

@@ -9,8 +9,6 @@ One setting. The first of these that is set counts:
 While none is, a page tells how to run it locally instead of showing links that lead nowhere.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -12,8 +12,6 @@ become the word 124. The index and the snippets therefore omit controls, and kee
 ``kcm_quotes.js`` chooses each snippet, and with it the section that the result opens.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import Counter, defaultdict

@@ -3,8 +3,6 @@
 Only a page whose source is in ``book/`` counts as omitted, so other broken links still warn.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 from functools import cache

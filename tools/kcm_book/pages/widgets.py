@@ -1,7 +1,5 @@
 """Say where a widget runs, because its controls need a kernel and the site has none."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from docutils import nodes

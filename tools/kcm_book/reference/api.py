@@ -1,7 +1,5 @@
 """The API reference, which shows only the documented names."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """What the site makes of the table of Go names: a reference table, and links in both directions."""
 
-from __future__ import annotations
-
 import ast
 import json
 import re

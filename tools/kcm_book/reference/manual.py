@@ -5,8 +5,6 @@ page, so generated headings get anchors and are searchable. Entries are definiti
 tables do not fit on a phone.
 """
 
-from __future__ import annotations
-
 import argparse
 import inspect
 import json

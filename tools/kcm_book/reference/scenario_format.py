@@ -4,8 +4,6 @@ Keys, types, ranges and required keys come from the parser's tables of checks. D
 examples come from ``scenario_format.yaml``. `sections` fails if the two disagree about a key.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import inspect
 import json

@@ -1,7 +1,5 @@
 """Generate the API reference of ``kcm_lite.mini``, with a section for each module."""
 
-from __future__ import annotations
-
 import ast
 import re
 import textwrap

@@ -1,7 +1,5 @@
 """Correct the links on the source code pages that ``sphinx.ext.viewcode`` generates."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from sphinx.application import Sphinx

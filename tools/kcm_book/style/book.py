@@ -1,7 +1,5 @@
 """The book's source, as the checks read it."""
 
-from __future__ import annotations
-
 import ast
 import re
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Every page is in the table of contents, and readers' links and drafts still find theirs."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from fnmatch import fnmatch

@@ -1,7 +1,5 @@
 """What any chapter needs so that it runs, exports and keeps a reader's work."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """The rules that only keep the pages in ``tools/house_pages.txt`` and the chapters uniform."""
 
-from __future__ import annotations
-
 import ast
 import posixpath
 import re

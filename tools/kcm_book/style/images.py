@@ -1,7 +1,5 @@
 """Each image exists, and a chapter's images can travel with its notebook."""
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Iterator
 from urllib.parse import unquote, urlsplit

@@ -1,7 +1,5 @@
 """The names in the table of Go names still exist."""
 
-from __future__ import annotations
-
 import importlib
 from collections.abc import Iterator
 from functools import reduce

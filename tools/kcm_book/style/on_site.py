@@ -3,8 +3,6 @@
 There, a cell has few libraries and no IPython, and runs without the experiments above it.
 """
 
-from __future__ import annotations
-
 import ast
 import dis
 import re

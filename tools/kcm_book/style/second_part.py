@@ -1,7 +1,5 @@
 """The shape of the second part: lessons, their supporting code, and the Overview's map."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -5,8 +5,6 @@ specific to Kubernetes: types from the schema, cost limits and functions.
 See: k8s.io/apiextensions-apiserver ``pkg/apiserver/schema/cel`` and k8s.io/apiserver ``pkg/cel``.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from importlib.util import find_spec
 

@@ -4,8 +4,6 @@ Every variable is dynamic here, so most type errors are not found.
 See: k8s.io/apiserver ``pkg/admission/plugin/cel``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from functools import lru_cache

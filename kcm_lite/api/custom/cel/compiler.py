@@ -1,7 +1,5 @@
 """Parse and check an expression with cel-expr-python."""
 
-from __future__ import annotations
-
 import re
 from functools import cache, lru_cache
 from importlib import import_module

@@ -5,8 +5,6 @@ here, it counts as empty, so the estimate is never higher than upstream's.
 See: cel-go ``checker/cost.go`` and k8s.io/apiserver ``pkg/cel/library/cost.go``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sized
 from itertools import chain
 from math import ceil

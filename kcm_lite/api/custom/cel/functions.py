@@ -5,8 +5,6 @@ from the name of its type to its canonical value. Equal values are then equal ma
 See: k8s.io/apiserver ``pkg/cel/library``.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Mapping

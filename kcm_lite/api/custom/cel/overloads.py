@@ -3,8 +3,6 @@
 The library checks only source text, so each operand is replaced by a literal of its type.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 from kcm_lite.api.custom.cel import syntax

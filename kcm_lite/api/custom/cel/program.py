@@ -1,7 +1,5 @@
 """Compile and evaluate one expression with cel-expr-python."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Evaluate the validation rules of a schema for a custom resource."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from functools import cache, cached_property
 from typing import Any

@@ -4,8 +4,6 @@ The library cannot declare object types without protobuf descriptors, so to its 
 field is dynamic. Whatever is not known here is accepted.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from kcm_lite.api.custom.cel import syntax

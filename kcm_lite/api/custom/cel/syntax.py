@@ -3,8 +3,6 @@
 See: ``cel/expr/syntax.proto`` in the CEL specification.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any

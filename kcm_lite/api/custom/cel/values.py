@@ -1,7 +1,5 @@
 """How the fields of a custom resource appear in CEL: their names, types and values."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from functools import partial

@@ -4,8 +4,6 @@ See: kubernetes ``pkg/apis/admissionregistration/validation`` and k8s.io/apiserv
 ``pkg/util/webhook``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Any

@@ -3,8 +3,6 @@
 See: k8s.io/apiextensions-apiserver ``pkg/apis/apiextensions/validation``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kcm_lite.api.custom.definition import (

@@ -1,7 +1,5 @@
 """APIServices. See: k8s.io/kube-aggregator ``pkg/apis/apiregistration/validation``."""
 
-from __future__ import annotations
-
 from kcm_lite.api.validation.builtin.formats import (
     is_dns1035_label,
     validate_format,

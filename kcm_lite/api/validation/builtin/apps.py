@@ -3,8 +3,6 @@
 See: kubernetes ``pkg/apis/apps/validation``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 from functools import partial

@@ -3,8 +3,6 @@
 See: kubernetes ``pkg/apis/autoscaling/validation``.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kcm_lite.api.autoscaling import (

@@ -3,8 +3,6 @@
 See: kubernetes ``pkg/apis/batch/validation`` and ``pkg/registry/batch/job``.
 """
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from functools import partial

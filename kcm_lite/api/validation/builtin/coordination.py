@@ -1,7 +1,5 @@
 """Validate Leases. See: kubernetes ``pkg/apis/coordination/validation``."""
 
-from __future__ import annotations
-
 from kcm_lite.api.coordination import Lease
 from kcm_lite.api.scheme import Rules
 from kcm_lite.api.validation.field import Causes, invalid

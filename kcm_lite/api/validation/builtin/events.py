@@ -3,8 +3,6 @@
 See: kubernetes ``pkg/apis/core/validation/events.go``.
 """
 
-from __future__ import annotations
-
 from kcm_lite.api.codec.serial import encode
 from kcm_lite.api.core import Event
 from kcm_lite.api.objects.paths import value_at

@@ -1,7 +1,5 @@
 """API Priority and Fairness. See: kubernetes ``pkg/apis/flowcontrol/validation``."""
 
-from __future__ import annotations
-
 from kcm_lite.api.validation.builtin.notation import (
     ANY,
     LABEL,

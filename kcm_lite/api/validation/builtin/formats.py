@@ -3,8 +3,6 @@
 See: k8s.io/apimachinery ``pkg/util/validation`` and kubernetes ``pkg/apis/core/validation``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sized
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Record which fields an update changed, where upstream's error names only the whole spec."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from msgspec.structs import asdict

@@ -3,8 +3,6 @@
 See: kubernetes ``pkg/apis/networking/validation``.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kcm_lite.api.codec.addresses import parse_cidr, parse_ip

@@ -1,7 +1,5 @@
 """RuntimeClasses. See: kubernetes ``pkg/apis/node/validation``."""
 
-from __future__ import annotations
-
 from kcm_lite.api.codec.serial import convert
 from kcm_lite.api.core import Toleration
 from kcm_lite.api.validation.builtin.core.placement import validate_toleration

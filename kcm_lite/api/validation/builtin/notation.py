@@ -11,8 +11,6 @@ A rule is one of:
 Values are structs or in wire format, and have the right types. They need not have their defaults.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple

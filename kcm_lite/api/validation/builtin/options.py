@@ -3,8 +3,6 @@
 See: k8s.io/apimachinery ``pkg/apis/meta/v1/validation`` and ``pkg/apis/meta/internalversion``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from kcm_lite.api.errors import Cause, Invalid

@@ -1,7 +1,5 @@
 """Validate PodDisruptionBudgets (PDBs). See: kubernetes ``pkg/apis/policy/validation``."""
 
-from __future__ import annotations
-
 from kcm_lite.api.policy import ALWAYS_ALLOW, IF_HEALTHY_BUDGET, PodDisruptionBudget
 from kcm_lite.api.scheme import Rules
 from kcm_lite.api.validation.builtin.apps import (

@@ -1,7 +1,5 @@
 """Roles and their bindings. See: kubernetes ``pkg/apis/rbac/validation``."""
 
-from __future__ import annotations
-
 from kcm_lite.api.meta import OpenObject
 from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.validation.builtin.formats import indexed, validate_enum

@@ -1,7 +1,5 @@
 """Dynamic resource allocation. See: kubernetes ``pkg/apis/resource/validation``."""
 
-from __future__ import annotations
-
 from kcm_lite.api.validation.builtin.notation import (
     ANY,
     DRIVER,

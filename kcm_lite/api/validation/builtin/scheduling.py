@@ -1,7 +1,5 @@
 """PriorityClasses. See: kubernetes ``pkg/apis/scheduling/validation``."""
 
-from __future__ import annotations
-
 from kcm_lite.api.meta import OpenObject
 from kcm_lite.api.scheduling.priority import HIGHEST, SYSTEM_CLASSES
 from kcm_lite.api.validation.builtin.notation import Checks, Errors, Raw, unchanged

@@ -1,7 +1,5 @@
 """StorageClasses and the kinds of CSI drivers. See: kubernetes ``pkg/apis/storage/validation``."""
 
-from __future__ import annotations
-
 from kcm_lite.api.meta import OpenObject
 from kcm_lite.api.validation.builtin.notation import (
     DRIVER,

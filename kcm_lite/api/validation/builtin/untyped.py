@@ -4,8 +4,6 @@ The field table checks types, required fields and enum values. The ``KINDS`` of 
 the rules that the table cannot express.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cache
 from importlib import import_module

@@ -1,7 +1,5 @@
 """Build the attach/detach controller, and decide which volumes each event affects."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 

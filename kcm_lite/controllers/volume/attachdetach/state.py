@@ -1,7 +1,5 @@
 """The attach/detach controller's state, and the lookups of desired and actual attachments."""
 
-from __future__ import annotations
-
 from asyncio import TimerHandle
 from dataclasses import dataclass, field
 from hashlib import sha256

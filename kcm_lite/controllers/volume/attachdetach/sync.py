@@ -1,7 +1,5 @@
 """Reconcile the attachments of one volume."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from kcm_lite.api.core import Node, Pod

@@ -1,7 +1,5 @@
 """Sync a PersistentVolumeClaim (PVC): bind it, hand it to a provisioner, or mark it as lost."""
 
-from __future__ import annotations
-
 from kcm_lite.api.core import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from kcm_lite.api.meta import OpenObject, object_key, replace
 from kcm_lite.api.objects import storage

@@ -1,7 +1,5 @@
 """Build the binder, and decide which claims and volumes each event affects."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from functools import partial

@@ -1,7 +1,5 @@
 """The binder's state, and the writes that both of its sync functions make."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TypeVar
 

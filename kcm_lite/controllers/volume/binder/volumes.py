@@ -1,7 +1,5 @@
 """Sync a PersistentVolume (PV): set its phase, and reclaim it when its claim is gone."""
 
-from __future__ import annotations
-
 from kcm_lite.api.core import PersistentVolumeClaim
 from kcm_lite.api.errors import NotFound
 from kcm_lite.api.meta import OpenObject, object_key, replace

@@ -1,7 +1,5 @@
 """Checks for the exercises in the Deployment chapter."""
 
-from __future__ import annotations
-
 import reprlib
 from collections.abc import Iterable
 from contextlib import closing

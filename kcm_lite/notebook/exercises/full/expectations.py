@@ -1,7 +1,5 @@
 """Checks for the exercises of the Expectations chapter."""
 
-from __future__ import annotations
-
 import inspect
 from contextlib import closing
 from unittest.mock import patch

@@ -1,7 +1,5 @@
 """Checkers for the exercises in the Job chapter."""
 
-from __future__ import annotations
-
 import math
 import reprlib
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Checkers for the exercises of *Options to config*."""
 
-from __future__ import annotations
-
 import copy
 import itertools
 import reprlib

@@ -1,7 +1,5 @@
 """Checks for the exercises of the ReplicaSet chapter."""
 
-from __future__ import annotations
-
 import inspect
 from contextlib import closing
 from dataclasses import dataclass, field

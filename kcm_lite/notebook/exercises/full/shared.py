@@ -1,7 +1,5 @@
 """The setup and measurements that the exercises of several chapters share."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Sequence
 

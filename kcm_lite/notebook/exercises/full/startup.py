@@ -1,7 +1,5 @@
 """Checkers for the exercises of *Startup*. Each runs the reader's code during a failover."""
 
-from __future__ import annotations
-
 import inspect
 import itertools
 import reprlib

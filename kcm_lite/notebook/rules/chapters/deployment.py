@@ -1,7 +1,5 @@
 """Chapter 5: a Deployment moves its pods to a new template, within limits."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kcm_lite.api.codec.serial import encode

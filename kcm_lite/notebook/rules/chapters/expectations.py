@@ -1,7 +1,5 @@
 """Chapter 6: a controller does not act until its cache shows its own writes."""
 
-from __future__ import annotations
-
 from kcm_lite.notebook.rules.chapters.deployment import deploy, expect_one_version
 from kcm_lite.notebook.rules.chapters.job import COMPLETE, expect_conditions
 from kcm_lite.notebook.rules.expected import (

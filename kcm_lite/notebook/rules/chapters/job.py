@@ -1,7 +1,5 @@
 """Chapter 4: a Job runs pods until enough have succeeded, and never loses count."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import pairwise
 from typing import Any

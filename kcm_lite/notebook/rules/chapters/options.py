@@ -4,8 +4,6 @@ The chapter's toy controllers send one request for each object, and so do the re
 object that needs no pods. These stories count those requests.
 """
 
-from __future__ import annotations
-
 from kcm_lite.notebook.rules.chapters.startup import most_concurrent
 from kcm_lite.notebook.rules.expected import (
     Broken,

@@ -1,7 +1,5 @@
 """Chapter 3: a ReplicaSet keeps its number of pods running."""
 
-from __future__ import annotations
-
 from kcm_lite.notebook.rules.expected import (
     at_least,
     at_most,

@@ -4,8 +4,6 @@ The chapter has no flags, and only a toy controller. These stories therefore hav
 which never scales down, and they read nothing but the number of pods.
 """
 
-from __future__ import annotations
-
 from kcm_lite.notebook.rules.expected import (
     about,
     at_least,

@@ -1,7 +1,5 @@
 """Events tell ``kubectl describe`` what the Deployment controller has done."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from kcm_lite.api.codec.serial import encode

@@ -1,7 +1,5 @@
 """An Indexed Job runs each index until it has succeeded once."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kcm_lite.api import Pod

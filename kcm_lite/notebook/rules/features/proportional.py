@@ -1,7 +1,5 @@
 """Scaling during a rollout keeps the proportions of the ReplicaSets."""
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A suspended Job has no active pods, and continues when it is resumed."""
 
-from __future__ import annotations
-
 from kcm_lite.notebook.rules.chapters.job import COMPLETE, FAILED, expect_conditions
 from kcm_lite.notebook.rules.expected import (
     about,

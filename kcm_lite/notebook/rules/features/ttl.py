@@ -1,7 +1,5 @@
 """The TTL controller deletes a Job some time after it has finished."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from kcm_lite.notebook.rules.chapters.job import FAILING

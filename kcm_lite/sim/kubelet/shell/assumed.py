@@ -8,8 +8,6 @@ An unknown command succeeds, unless the script needs it to fail. For example,
 whatever ``./migrate`` does.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from itertools import groupby

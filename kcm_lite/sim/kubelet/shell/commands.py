@@ -7,8 +7,6 @@ redirections in `printing`, and most of the `options`. A command of more than `M
 characters is never trivial.
 """
 
-from __future__ import annotations
-
 import math
 import operator
 import re

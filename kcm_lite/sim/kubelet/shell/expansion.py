@@ -3,8 +3,6 @@
 Anything that depends on the image or on another object stays as it is, with its ``$``.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 import shlex

@@ -4,8 +4,6 @@ These rules apply only to a complete command line. An image's entrypoint can giv
 meaning. Version 1 of the scenario format has none of them.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from math import inf

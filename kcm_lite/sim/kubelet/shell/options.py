@@ -1,7 +1,5 @@
 """Read the options of a shell's command line and of ``set``, as in ``-euo pipefail +x``."""
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Iterable

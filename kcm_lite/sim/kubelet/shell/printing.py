@@ -1,7 +1,5 @@
 """Recognize the common commands that print something and succeed immediately."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

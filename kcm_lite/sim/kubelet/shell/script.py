@@ -1,7 +1,5 @@
 """Parse a shell script that has only simple commands, lists and ``if`` statements."""
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Split a shell script into its top-level statements, without understanding their commands."""
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ After ``setImage`` of the Deployment ``wbe``, the Deployment ``web`` is as healt
 proves nothing about the new image. Other rejections, such as by a quota, are ordinary results.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from kcm_lite.api.core import Pod

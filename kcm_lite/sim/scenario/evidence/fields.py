@@ -7,8 +7,6 @@ date. Likewise, ``limits.cpu atMost 1`` is true without a limit, so the field mu
 run has set, or one whose absence has a meaning.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left, bisect_right
 from collections.abc import Mapping, Sequence

@@ -6,8 +6,6 @@ A *reason* is different, because asserting that it never occurs is ordinary. It 
 the run has one that is spelled almost the same.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping
 from functools import cached_property

@@ -3,8 +3,6 @@
 An assertion has evidence if its subject existed, its time has come and its value was measured.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator
 from math import inf
 

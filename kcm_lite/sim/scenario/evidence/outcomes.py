@@ -4,8 +4,6 @@
 unready. Without ``ready``, it says that no such pod exists, which its author may well mean.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from kcm_lite.sim.cluster import Cluster

@@ -1,7 +1,5 @@
 """The table of all fields: what a release knows, and what is said of the rest."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Reading and writing objects."""
 
-from __future__ import annotations
-
 import copy
 import json
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """Manifests in and out."""
 
-from __future__ import annotations
-
 import io
 import json
 import subprocess

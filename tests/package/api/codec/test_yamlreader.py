@@ -1,7 +1,5 @@
 """YAML means what kubectl sees in it: the values below are what kubectl printed."""
 
-from __future__ import annotations
-
 import random
 from typing import Any
 

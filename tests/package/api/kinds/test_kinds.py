@@ -1,7 +1,5 @@
 """Which kinds an API server knows."""
 
-from __future__ import annotations
-
 import pytest
 
 from kcm_lite.api.codec.fieldtable import type_of

@@ -1,7 +1,5 @@
 """What the API server does with an object before it stores it."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Maps and lists of stored objects: nobody changes them, and everything else works."""
 
-from __future__ import annotations
-
 import copy
 import json
 import pickle

@@ -1,7 +1,5 @@
 """What a pod demands of a node: taints, labels, ports, resources, other pods."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """What the server says about Jobs: updates, and statuses that do not fit together."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What the API server refuses of volumes, mounts, variables and probes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Mistakes in Services, and in kinds that are only stored, are refused in the server's words."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

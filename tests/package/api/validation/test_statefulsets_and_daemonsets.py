@@ -1,7 +1,5 @@
 """What an API server refuses of StatefulSets, DaemonSets and claims, beyond the recorded cases."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

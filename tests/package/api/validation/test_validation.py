@@ -1,7 +1,5 @@
 """Validation of the kinds and the updates that the vectors do not cover."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import Any
 

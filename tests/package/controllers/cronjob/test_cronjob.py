@@ -1,7 +1,5 @@
 """CronJobs in a cluster: runs, missed runs, policies, history, and what they report."""
 
-from __future__ import annotations
-
 import random
 from datetime import UTC, datetime
 from typing import Any

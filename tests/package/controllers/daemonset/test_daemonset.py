@@ -1,7 +1,5 @@
 """DaemonSets: nodes that come, go and change, updates and revisions, beyond the recorded runs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta

@@ -1,7 +1,5 @@
 """The Deployment controller: handlers, one sync at a time, and whole runs."""
 
-from __future__ import annotations
-
 import itertools
 import re
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The arithmetic of rollouts: limits, steps, shares, numbers of revisions."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

@@ -1,7 +1,5 @@
 """The collector's graph in DOT."""
 
-from __future__ import annotations
-
 from kcm_lite.api.core import ConfigMap
 from kcm_lite.api.meta import ObjectMeta, OwnerReference
 from kcm_lite.controllers.garbagecollector.dump import answer

@@ -1,7 +1,5 @@
 """The garbage collector against a real (simulated) API server."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

@@ -1,7 +1,5 @@
 """The ownership graph equals what the objects say, whatever the order of events."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Autoscalers in a cluster: load in, replicas out, and what they say when they cannot."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Mapping
 from datetime import UTC, datetime

@@ -1,7 +1,5 @@
 """The Job controller and the TTL controller: whole runs, faults, crashes, both releases."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 from contextlib import closing

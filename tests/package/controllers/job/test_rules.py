@@ -1,7 +1,5 @@
 """The rules of Jobs: sets of indexes, back-off, policies; each against something simpler."""
 
-from __future__ import annotations
-
 import itertools
 from datetime import UTC, datetime, timedelta
 

@@ -1,7 +1,5 @@
 """Nodes in trouble: who notices, what becomes of their pods, and at which rate."""
 
-from __future__ import annotations
-
 import itertools
 from typing import Any
 from unittest import mock

@@ -1,7 +1,5 @@
 """The ReplicaSet controller: handlers, one sync at a time, and whole runs."""
 
-from __future__ import annotations
-
 from contextlib import closing
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta

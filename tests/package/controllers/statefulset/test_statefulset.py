@@ -1,7 +1,5 @@
 """StatefulSets: order, updates, claims and revisions, beyond the recorded runs and vectors."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from itertools import groupby

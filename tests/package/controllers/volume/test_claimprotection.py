@@ -1,7 +1,5 @@
 """A deleted claim stays for as long as a pod uses it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing
 from typing import Any

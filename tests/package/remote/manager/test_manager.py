@@ -1,7 +1,5 @@
 """Our manager as a remote client: served cluster, manager and user in three processes."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import threading

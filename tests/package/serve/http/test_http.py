@@ -1,7 +1,5 @@
 """The HTTP face of an API server: who may ask, what is refused, what a watch shows."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from collections.abc import Awaitable, Callable

@@ -1,7 +1,5 @@
 """A crowd of watches on a served cluster; ``benchmarks/watches.py`` measures ten thousand."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import json

@@ -1,7 +1,5 @@
 """What lasts of a run, and in what two ends differ."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

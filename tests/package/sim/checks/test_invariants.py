@@ -1,7 +1,5 @@
 """The controllers' promises: real runs keep them, and a trace that breaks one is found."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """What a run takes for granted or ignores is said, and only that."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """A workload that is not finished names what holds it up, as it is at the end of the run."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

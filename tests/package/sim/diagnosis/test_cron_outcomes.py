@@ -1,7 +1,5 @@
 """What the command makes of CronJobs and autoscalers: how long it runs, what it assumes."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The answer says how the drain of a node went, and what keeps its pods there."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

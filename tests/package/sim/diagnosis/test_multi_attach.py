@@ -1,7 +1,5 @@
 """A volume that one node can have at a time holds up what the run lets pass: the report says so."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

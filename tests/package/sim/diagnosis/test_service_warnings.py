@@ -1,7 +1,5 @@
 """A service that leads nowhere is named, with what was perhaps meant."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

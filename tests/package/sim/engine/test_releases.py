@@ -1,7 +1,5 @@
 """A release decides about the API, too: what it knows, refuses and drops."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

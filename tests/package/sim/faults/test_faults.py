@@ -1,7 +1,5 @@
 """Every fault does its harm, where and when it should, is recorded, and is alike in every run."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """What cannot be said of a fault is refused, with its place, its value and what is allowed."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

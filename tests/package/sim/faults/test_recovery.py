@@ -1,7 +1,5 @@
 """Whatever goes wrong, once it stops the controllers get where their objects want them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

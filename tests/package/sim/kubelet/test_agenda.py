@@ -1,7 +1,5 @@
 """What kubelets have to do comes in the order of its time, then of the pods."""
 
-from __future__ import annotations
-
 import math
 import random
 

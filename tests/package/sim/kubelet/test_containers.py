@@ -1,7 +1,5 @@
 """Containers that end one by one, deadlines of pods, and probes that take their time."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The scheduler and the kubelets: what a profile's words mean, to the tenth of a second."""
 
-from __future__ import annotations
-
 import itertools
 from typing import Any
 

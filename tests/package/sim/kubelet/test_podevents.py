@@ -1,7 +1,5 @@
 """What a served cluster reports of its pods and nodes, beyond what a simulated one does."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

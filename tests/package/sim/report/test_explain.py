@@ -1,7 +1,5 @@
 """Every kind of decision: a run that makes it, and the facts in the sentence about it."""
 
-from __future__ import annotations
-
 import ast
 import dataclasses
 import random

@@ -1,7 +1,5 @@
 """A rollout in numbers, and as a picture."""
 
-from __future__ import annotations
-
 import pytest
 
 from kcm_lite.sim.cluster import Cluster

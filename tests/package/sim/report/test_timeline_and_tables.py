@@ -1,7 +1,5 @@
 """What a run tells people: timeline, tables, explanations."""
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime
 from typing import Any

@@ -1,7 +1,5 @@
 """The busy day of ``examples``: its first hours, the same every time, and its picture."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Where pods go: upstream's filters, the turn among fit nodes, and pods that fit nowhere."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What a living cluster printed goes on where it was."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

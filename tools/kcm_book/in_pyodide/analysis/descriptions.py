@@ -1,7 +1,5 @@
 """Describe a definition by its signature, its docstring and its place."""
 
-from __future__ import annotations
-
 import ast
 import re
 import textwrap

@@ -5,8 +5,6 @@ parameter ``controller`` as ``Controller``, so it is an instance of that class. 
 ``self.queue = RetryQueue()``, which makes another instance. That class inherits ``add``.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 from collections.abc import Iterator

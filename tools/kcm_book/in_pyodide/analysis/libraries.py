@@ -3,8 +3,6 @@
 An import in the editor is not carried out, because importing a module runs it.
 """
 
-from __future__ import annotations
-
 import inspect
 import sys
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """List the modules of the reader's package as files, for ``web/files``."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Mapping, Sequence
 from difflib import SequenceMatcher

@@ -1,7 +1,5 @@
 """Find a cell's syntax error or its undefined names. Python's compiler decides what is global."""
 
-from __future__ import annotations
-
 import ast
 import builtins
 import dis

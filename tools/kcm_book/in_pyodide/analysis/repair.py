@@ -4,8 +4,6 @@ For example, ``for pod in pods`` gets its colon and a body, so ``pod`` is still 
 lines keep their numbers.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from functools import lru_cache

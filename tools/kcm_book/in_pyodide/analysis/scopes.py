@@ -1,7 +1,5 @@
 """Collect the names that statements bind, each with the syntax from which its value comes."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable
 from dataclasses import dataclass, field

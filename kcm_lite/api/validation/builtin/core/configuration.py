@@ -1,7 +1,5 @@
 """ConfigMaps, Secrets and ServiceAccounts. See: kubernetes ``pkg/apis/core/validation``."""
 
-from __future__ import annotations
-
 from base64 import b64decode
 from typing import Any
 

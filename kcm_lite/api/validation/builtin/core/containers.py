@@ -3,8 +3,6 @@
 See: kubernetes ``pkg/apis/core/validation``.
 """
 
-from __future__ import annotations
-
 import re
 
 from kcm_lite.api.codec.scalars import DecodeError

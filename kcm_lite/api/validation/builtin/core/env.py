@@ -3,8 +3,6 @@
 See: kubernetes ``pkg/apis/core/validation`` (``ValidateEnv``, ``ValidateEnvFrom``).
 """
 
-from __future__ import annotations
-
 import re
 
 from kcm_lite.api.core import EnvFrom, EnvSource, EnvVar, FieldRef, ResourceRef

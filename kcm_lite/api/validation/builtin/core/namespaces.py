@@ -3,8 +3,6 @@
 See: kubernetes ``pkg/apis/core/validation``.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from kcm_lite.api.core import LimitRange, LimitRangeItem, Namespace, ResourceQuota

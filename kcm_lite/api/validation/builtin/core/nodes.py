@@ -1,7 +1,5 @@
 """Nodes. See: kubernetes ``pkg/apis/core/validation``."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kcm_lite.api.core import Node, Taint

@@ -3,8 +3,6 @@
 See: kubernetes ``pkg/apis/core/validation``.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from kcm_lite.api.codec.serial import convert

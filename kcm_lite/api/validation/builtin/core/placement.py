@@ -3,8 +3,6 @@
 See: kubernetes ``pkg/apis/core/validation``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from kcm_lite.api.codec.serial import convert

@@ -3,8 +3,6 @@
 See: kubernetes ``pkg/registry/core/pod/strategy.go`` and ``pkg/apis/core/validation``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

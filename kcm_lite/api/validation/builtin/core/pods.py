@@ -6,8 +6,6 @@ latter is slower, so it skips a workload's pods, whose template has passed it.
 See: kubernetes ``pkg/apis/core/validation``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any

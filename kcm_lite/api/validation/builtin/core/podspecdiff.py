@@ -6,8 +6,6 @@ name, with null for unset values.
 See: k8s.io/apimachinery ``pkg/util/diff``, kubernetes ``pkg/apis/core``.
 """
 
-from __future__ import annotations
-
 import difflib
 import json
 import re

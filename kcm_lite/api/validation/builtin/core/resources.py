@@ -3,8 +3,6 @@
 See: kubernetes ``pkg/apis/core/helper`` and ``pkg/apis/core/validation``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 

@@ -3,8 +3,6 @@
 See: kubernetes ``pkg/apis/core/validation``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any

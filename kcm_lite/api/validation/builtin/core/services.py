@@ -3,8 +3,6 @@
 See: kubernetes ``pkg/apis/core/validation`` and ``pkg/apis/discovery/validation``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from operator import attrgetter
 from typing import Any

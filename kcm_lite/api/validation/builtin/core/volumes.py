@@ -5,8 +5,6 @@ For volume sources, validation covers required fields, file modes and paths.
 See: kubernetes ``pkg/apis/core/validation`` (``ValidateVolumes``, ``ValidateVolumeMounts``).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 
