@@ -27,7 +27,7 @@ WRITES = 4
 CROWD = 500  # pods that live at the same time, as a ReplicaSet's burst
 REPEAT = 3
 
-Call = Callable[[Request], Awaitable[Any]]
+type Call = Callable[[Request], Awaitable[Any]]
 
 
 async def life(clock: VirtualClock, call: Call) -> None:

@@ -24,7 +24,7 @@ MAPS = "/api/v1/namespaces/default/configmaps"
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
 SAMPLES = 6
 
-Send = Callable[[str, str, Any], None]
+type Send = Callable[[str, str, Any], None]
 
 
 def update(send: Send, number: int) -> None:

@@ -21,7 +21,7 @@ import simpy
 from kcm_lite.clock import VirtualClock
 
 READ, SEND, ANSWER, WATCH = 0.001, 0.004, 0.006, 0.01
-Result = tuple[int, float]  # events, virtual seconds at the end
+type Result = tuple[int, float]  # events, virtual seconds at the end
 
 
 def on_clock(keys: int, workers: int) -> Result:

@@ -51,7 +51,7 @@ class Rollout(NamedTuple):
         return " + ".join([f"{self.kind} {self.pods:,}", *self.beside]).replace(PDB, "PDB")
 
 
-Comparison = tuple[Rollout, Rollout, float | None]
+type Comparison = tuple[Rollout, Rollout, float | None]
 """A rollout, its baseline, and the target for the ratio of their CPU times."""
 
 USUAL: list[Comparison] = [

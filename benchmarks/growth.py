@@ -31,8 +31,8 @@ from kcm_lite.mini.options import new_config
 MAX_GROWTH = 12
 SHORTEST = 0.01
 
-Manifest = dict[str, Any]
-Operations = Iterator[tuple[str, Callable[[], object]]]
+type Manifest = dict[str, Any]
+type Operations = Iterator[tuple[str, Callable[[], object]]]
 
 
 class Case(NamedTuple):

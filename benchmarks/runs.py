@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-Aims = dict[int, tuple[float, float]]
+type Aims = dict[int, tuple[float, float]]
 """The target CPU seconds and megabytes for each size, on an idle machine with two cores."""
 
 

@@ -21,7 +21,7 @@ from kcm_lite.client.workqueue import DelayingQueue, WorkQueue
 from kcm_lite.clock import VirtualClock
 from kcm_lite.trace import Trace
 
-Loop = Callable[[list[str]], None]
+type Loop = Callable[[list[str]], None]
 
 
 def bare_deque(keys: list[str]) -> None:

@@ -17,12 +17,10 @@ from datetime import UTC, datetime, timedelta
 from functools import partial
 from itertools import chain, repeat
 from math import inf
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from kcm_lite.eventloop import SECOND, Callback, Loop, entered, spin
 from kcm_lite.util.values import plain_arguments
-
-T = TypeVar("T")
 
 
 class Clock(Protocol):
@@ -40,7 +38,7 @@ class Clock(Protocol):
     def sleep(self, seconds: float, *, background: bool = False) -> Awaitable[None]:
         """Sleep. Periodic loops set ``background`` so that ``settle()`` need not wait for them."""
 
-    def spawn(self, coro: Coroutine[Any, Any, T], *, name: str) -> asyncio.Task[T]:
+    def spawn[T](self, coro: Coroutine[Any, Any, T], *, name: str) -> asyncio.Task[T]:
         """Start a worker task. If it raises an exception, the run fails with that exception."""
 
     def call_soon(self, callback: Callback, *args: Any) -> asyncio.Handle:
@@ -168,7 +166,7 @@ def _leave(task: asyncio.Task[Any]) -> None:
     raise _Left
 
 
-def _run(clock: VirtualClock, coro: Coroutine[Any, Any, T]) -> T:
+def _run[T](clock: VirtualClock, coro: Coroutine[Any, Any, T]) -> T:
     """Implement ``VirtualClock.run``."""
     if clock._interrupt is not None:
         coro.close()  # otherwise, Python warns that it was never awaited
@@ -196,7 +194,7 @@ class VirtualClock(Driven):
         limit_steps: The maximum number of steps (callbacks) in one virtual second.
     """
 
-    def run(self, coro: Coroutine[Any, Any, T]) -> T:
+    def run[T](self, coro: Coroutine[Any, Any, T]) -> T:
         """Run until ``coro`` is done, and return its result or raise its error.
 
         Raises:
@@ -291,7 +289,7 @@ class RealClock:
         """Sleep. ``background`` has no effect in real time."""
         return asyncio.sleep(seconds)
 
-    def spawn(self, coro: Coroutine[Any, Any, T], *, name: str) -> asyncio.Task[T]:
+    def spawn[T](self, coro: Coroutine[Any, Any, T], *, name: str) -> asyncio.Task[T]:
         """Start a worker task. If it crashes, the process exits with status 2.
 
         If the loop has a custom exception handler, the handler is called instead.

@@ -10,14 +10,12 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from functools import cache
 from operator import attrgetter
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 
 if TYPE_CHECKING:
     from kcm_lite.api.meta import Object
-
-R = TypeVar("R", bound="Record")
 
 
 class Record(msgspec.Struct, frozen=True, gc=False):
@@ -125,7 +123,7 @@ class Refusal(Record, frozen=True, gc=False):
     _key: tuple[str, str, str, str] | None = None  # identifies a rejected manifest
 
 
-GroupKey = Callable[[Any], Hashable]
+type GroupKey = Callable[[Any], Hashable]
 
 _INDEXED_FIELDS: dict[type[Record], tuple[str, ...]] = {
     ApiWrite: ("resource", "namespace", "name"),
@@ -178,7 +176,7 @@ class Trace:
         self._by_type = _Groups(type)
         self._indexes: dict[tuple[type[Record], GroupKey], _Groups] = {}
 
-    def of(self, kind: type[R], /, **equal: Any) -> Iterator[R]:
+    def of[R: Record](self, kind: type[R], /, **equal: Any) -> Iterator[R]:
         """Yield the records of one type whose fields equal the given values, oldest first."""
         indexed = [name for name in _INDEXED_FIELDS.get(kind, ()) if type(equal.get(name)) is str]
         values = tuple(map(equal.pop, indexed))
@@ -196,7 +194,7 @@ class Trace:
                 found = [record for record in found if getattr(record, name) == value]
             yield from found
 
-    def _grouped(self, kind: type[R], key: GroupKey) -> Mapping[Any, Sequence[R]]:
+    def _grouped[R: Record](self, kind: type[R], key: GroupKey) -> Mapping[Any, Sequence[R]]:
         """Return the records of one type by a key, reading only those that are new.
 
         The trace keeps an index for each function, so pass one that is defined only once.

@@ -24,7 +24,7 @@ FIRST, LAST = OLDEST_RELEASE[1], NEWEST_RELEASE[1]
 
 # --- OpenAPI -------------------------------------------------------------------------------------
 
-Schema = Mapping[str, Any]
+type Schema = Mapping[str, Any]
 
 SCALARS = {
     "io.k8s.apimachinery.pkg.api.resource.Quantity": "quantity",

@@ -12,7 +12,7 @@ import re
 import weakref
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Protocol
 
 import msgspec
 
@@ -22,10 +22,8 @@ from kcm_lite.api.kinds.catalog import BUILT_IN, APIResource
 from kcm_lite.api.meta import Object, OpenObject
 from kcm_lite.api.objects.paths import has_field
 
-O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 
-
-class Rules(msgspec.Struct, Generic[O], frozen=True, kw_only=True):
+class Rules[O: Object](msgspec.Struct, frozen=True, kw_only=True):
     """Hooks that customize how the API server handles a kind. Every field is optional.
 
     Attributes:
@@ -66,7 +64,7 @@ class Rules(msgspec.Struct, Generic[O], frozen=True, kw_only=True):
 
 
 @dataclass(frozen=True, slots=True)
-class Strategy(Generic[O]):
+class Strategy[O: Object]:
     """A kind's `Rules`, with the standard behavior filled in for every omitted hook."""
 
     default: Callable[[O], O]
@@ -157,7 +155,7 @@ _API_VERSION = re.compile(r"([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?v[0-9]+((alpha|bet
 _NAME = re.compile(r"[a-z]([-a-z0-9]{0,61}[a-z0-9])?")
 
 
-def register(
+def register[O: Object](
     type: type[O],
     plural: str,
     *,

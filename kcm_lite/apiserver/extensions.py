@@ -28,7 +28,7 @@ FINALIZER = CRD_FINALIZER
 
 DEFINITIONS = BY_TYPE[untyped("apiextensions.k8s.io/v1", "CustomResourceDefinition")]
 
-_Condition = tuple[str, bool, str, str]  # type, status, reason and message
+type _Condition = tuple[str, bool, str, str]  # type, status, reason and message
 _NAME_GROUPS = (("plural", "singular", "shortNames"), ("kind", "listKind"))
 """The sets of names within which each must be unique in an API group."""
 

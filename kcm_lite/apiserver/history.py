@@ -5,7 +5,7 @@ from collections import deque
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import WatchEvent
 
-Change = tuple[WatchEvent, Object | None]
+type Change = tuple[WatchEvent, Object | None]
 
 
 def changes_after(history: deque[Change], version: int) -> list[Change]:

@@ -295,7 +295,7 @@ def well_formed(patch_type: str, body: Any) -> bool:
     return isinstance(body, list | tuple) and all(isinstance(step, Mapping) for step in body)
 
 
-Apply = Callable[[Any, Any, str], Any]
+type Apply = Callable[[Any, Any, str], Any]
 # The function for each patch type. It takes the target, the patch and the target's type.
 PATCHES: dict[str, Apply] = {
     "merge": lambda target, change, at: merge_patch(target, change),

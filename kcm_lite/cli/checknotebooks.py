@@ -30,7 +30,7 @@ BYTE_ORDER_MARK = "\ufeff"
 """Without it, Excel does not read the names as UTF-8."""
 MAX_NOTE = 400
 
-Rows = list[tuple[str, Grade]]
+type Rows = list[tuple[str, Grade]]
 
 
 def main(args: argparse.Namespace) -> int:

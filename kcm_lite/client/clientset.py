@@ -4,7 +4,7 @@ See: chapter *Options in depth*; upstream ``k8s.io/client-go/rest`` and ``kubern
 """
 
 from collections.abc import Coroutine, Mapping, Sequence
-from typing import Any, Protocol, TypeVar, cast
+from typing import Any, Protocol, cast
 
 from kcm_lite.api.autoscaling import Scale
 from kcm_lite.api.errors import StatusError
@@ -15,8 +15,7 @@ from kcm_lite.client.transport import Transport, Watch
 from kcm_lite.clock import Clock
 from kcm_lite.util.values import plain_arguments
 
-T = TypeVar("T", bound=Object)
-Patch = Mapping[str, Any] | Sequence[Mapping[str, Any]]
+type Patch = Mapping[str, Any] | Sequence[Mapping[str, Any]]
 """A merge patch, a strategic merge patch, or a list of JSON Patch operations."""
 
 
@@ -141,7 +140,7 @@ class Client:
         sent = send(self, request)
         return sent if self.metrics is None else timed(sent, verb, self.clock, self.metrics)
 
-    async def get(self, kind: type[T], namespace: str, name: str) -> T:
+    async def get[T: Object](self, kind: type[T], namespace: str, name: str) -> T:
         """Fetch the current state of an object from the API server.
 
         Raises:
@@ -149,7 +148,7 @@ class Client:
         """
         return cast(T, await self.call("get", kind, namespace=namespace, name=name))
 
-    async def list(
+    async def list[T: Object](
         self,
         kind: type[T],
         namespace: str = "",
@@ -177,7 +176,7 @@ class Client:
             **rest,
         )
 
-    async def create(self, obj: T) -> T:
+    async def create[T: Object](self, obj: T) -> T:
         """Create an object.
 
         Raises:
@@ -192,7 +191,7 @@ class Client:
         )
         return cast(T, created)
 
-    async def update(self, obj: T, *, subresource: str = "") -> T:
+    async def update[T: Object](self, obj: T, *, subresource: str = "") -> T:
         """Replace an object.
 
         Raises:
@@ -203,11 +202,11 @@ class Client:
         rest = {"namespace": meta.namespace, "name": meta.name, "subresource": subresource}
         return cast(T, await self.call("update", type(obj), body=obj, **rest))
 
-    async def update_status(self, obj: T) -> T:
+    async def update_status[T: Object](self, obj: T) -> T:
         """Replace only an object's status. Raises the same errors as `update`."""
         return await self.update(obj, subresource="status")
 
-    async def patch(
+    async def patch[T: Object](
         self,
         kind: type[T],
         namespace: str,

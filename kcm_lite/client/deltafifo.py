@@ -4,24 +4,22 @@ See: chapter *Informers*; client-go ``tools/cache/delta_fifo.go``.
 """
 
 from collections.abc import Iterable, Sequence
-from typing import Generic, NamedTuple, TypeVar, cast
+from typing import NamedTuple, cast
 
 from kcm_lite.api.meta import Object
 from kcm_lite.api.request import WatchEvent
 from kcm_lite.client.cache import Indexer, Tombstone, key_of, last_state
 from kcm_lite.client.processor import SharedProcessor, notify_added, notify_deleted, notify_updated
 
-T = TypeVar("T", bound=Object)
 
-
-class Delta(NamedTuple, Generic[T]):
+class Delta[T: Object](NamedTuple):
     """A change to an object: Added, Updated, Deleted or Replaced."""
 
     type: str
     object: T | Tombstone[T]
 
 
-class DeltaFIFO(Generic[T]):
+class DeltaFIFO[T: Object]:
     """A queue of objects, each with the deltas that have accumulated since it was last popped.
 
     Args:
@@ -64,7 +62,7 @@ class DeltaFIFO(Generic[T]):
 DELTA_TYPES = {"ADDED": "Added", "MODIFIED": "Updated", "DELETED": "Deleted"}
 
 
-class ByObject(Generic[T]):
+class ByObject[T: Object]:
     """Updates an informer cache through a DeltaFIFO, one object at a time, as in 1.22."""
 
     def __init__(self, indexer: Indexer[T], processor: SharedProcessor[T]) -> None:

@@ -9,7 +9,6 @@ from collections.abc import Hashable
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from hashlib import sha256
-from typing import Generic, TypeVar
 from zlib import crc32
 
 import msgspec
@@ -81,10 +80,7 @@ class AggregateRecord(msgspec.Struct):
     last: float
 
 
-V = TypeVar("V")
-
-
-class LRUCache(Generic[V]):
+class LRUCache[V]:
     """A fixed-size cache that evicts the least recently used entry."""
 
     def __init__(self, size: int = 4096) -> None:

@@ -5,17 +5,15 @@ a lister would return, and it costs nothing until a controller first reads it.
 """
 
 from collections.abc import Iterable, Mapping
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from kcm_lite.api.meta import Object
 from kcm_lite.client.cache import Indexer
 
-T = TypeVar("T", bound=Object)
-
 _SHORTEST_LOG = 64
 
 
-class _LoggedGroup(dict[str, T]):
+class _LoggedGroup[T: Object](dict[str, T]):
     """A replacement for one group of an `Index`, which logs the keys that the index writes.
 
     Attributes:
@@ -50,14 +48,14 @@ class _LoggedGroup(dict[str, T]):
             del self.log[:-kept]
 
 
-def group_of(indexer: Indexer[T], index: str, value: str) -> Mapping[str, T]:
+def group_of[T: Object](indexer: Indexer[T], index: str, value: str) -> Mapping[str, T]:
     """Return the objects that match ``value`` in an index, by key, without copying them."""
     if index not in indexer.indices:
         indexer.by_index(index, value)  # builds the index
     return indexer.indices[index].groups.get(value, {})
 
 
-def _logged_group(indexer: Indexer[T], index: str, value: str) -> _LoggedGroup[T]:
+def _logged_group[T: Object](indexer: Indexer[T], index: str, value: str) -> _LoggedGroup[T]:
     group = group_of(indexer, index, value)
     if not isinstance(group, _LoggedGroup):
         group = _LoggedGroup(group)
@@ -66,12 +64,12 @@ def _logged_group(indexer: Indexer[T], index: str, value: str) -> _LoggedGroup[T
     return group
 
 
-def ranks_of(indexer: Indexer[T], index: str, value: str) -> Mapping[str, int]:
+def ranks_of[T: Object](indexer: Indexer[T], index: str, value: str) -> Mapping[str, int]:
     """Return a number for each key that matches ``value``, which increases in the cache's order."""
     return _logged_group(indexer, index, value).ranks
 
 
-class Feed(Generic[T]):
+class Feed[T: Object]:
     """One reader's position in the changes to the objects that match ``value`` in an index.
 
     Attributes:

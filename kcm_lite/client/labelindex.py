@@ -7,7 +7,7 @@ With a Service for each workload, scanning takes quadratic time. The index narro
 import math
 from collections.abc import Collection, Mapping
 from itertools import accumulate
-from typing import Any, TypeVar
+from typing import Any
 
 from kcm_lite.api.meta import LabelSelector, Object
 from kcm_lite.api.objects.memo import by_identity
@@ -22,8 +22,6 @@ from kcm_lite.api.selectors import (
 )
 from kcm_lite.client.cache import NAMESPACE_INDEX, Indexer, IndexFunc
 from kcm_lite.client.feed import Feed, group_of, ranks_of
-
-T = TypeVar("T", bound=Object)
 
 _LABEL_INDEX, _SELECTOR_INDEX = "labels", "selector"
 _END = "\n"  # follows the last label of a selector
@@ -54,7 +52,9 @@ def _index_values(labels: Labels, namespace: str) -> tuple[str, ...]:
     return tuple(sorted([_index_value(namespace, *label) for label in labels.items()]))
 
 
-def _groups(indexer: Indexer[T], name: str, function: IndexFunc) -> Mapping[str, Mapping[str, T]]:
+def _groups[T: Object](
+    indexer: Indexer[T], name: str, function: IndexFunc
+) -> Mapping[str, Mapping[str, T]]:
     """Return the groups of an index, which is added on first use."""
     if name not in indexer.indices:
         indexer.add_indexer(name, function)
@@ -62,7 +62,9 @@ def _groups(indexer: Indexer[T], name: str, function: IndexFunc) -> Mapping[str,
     return indexer.indices[name].groups
 
 
-def _in_cache_order(indexer: Indexer[T], namespace: str, keys: Collection[str]) -> Collection[str]:
+def _in_cache_order[T: Object](
+    indexer: Indexer[T], namespace: str, keys: Collection[str]
+) -> Collection[str]:
     """Sort keys like their namespace, which an object does not reenter when its labels change."""
     if len(keys) < 2:
         return keys
@@ -76,7 +78,9 @@ def _index_by_labels(obj: Object) -> tuple[str, ...]:
     return _index_values(obj.metadata.labels, obj.metadata.namespace)
 
 
-def _smallest_group(indexer: Indexer[T], namespace: str, labels: Labels) -> tuple[str, str]:
+def _smallest_group[T: Object](
+    indexer: Indexer[T], namespace: str, labels: Labels
+) -> tuple[str, str]:
     """Return the index and the value of the rarest of these labels, or else of the namespace."""
     if not labels:
         return NAMESPACE_INDEX, namespace
@@ -88,24 +92,24 @@ def _smallest_group(indexer: Indexer[T], namespace: str, labels: Labels) -> tupl
     return _LABEL_INDEX, rarest
 
 
-def count_candidates(indexer: Indexer[T], namespace: str, labels: Labels) -> int:
+def count_candidates[T: Object](indexer: Indexer[T], namespace: str, labels: Labels) -> int:
     """Return the number of `candidates`."""
     return len(group_of(indexer, *_smallest_group(indexer, namespace, labels)))
 
 
-def candidates(indexer: Indexer[T], namespace: str, labels: Labels) -> list[T]:
+def candidates[T: Object](indexer: Indexer[T], namespace: str, labels: Labels) -> list[T]:
     """Return the objects in a namespace that may have all of these labels."""
     group = group_of(indexer, *_smallest_group(indexer, namespace, labels))
     return [group[key] for key in _in_cache_order(indexer, namespace, group)]
 
 
-def select(indexer: Indexer[T], namespace: str, selector: Selector) -> list[T]:
+def select[T: Object](indexer: Indexer[T], namespace: str, selector: Selector) -> list[T]:
     """Return the objects in a namespace that match a selector, in the order of the cache."""
     found = matching(indexer, namespace, selector)
     return [found[key] for key in _in_cache_order(indexer, namespace, found)]
 
 
-def matching(indexer: Indexer[T], namespace: str, selector: Selector) -> dict[str, T]:
+def matching[T: Object](indexer: Indexer[T], namespace: str, selector: Selector) -> dict[str, T]:
     """Like `select`, but by key and unsorted. Keeping the order costs time on every cache write."""
     group = group_of(indexer, *_smallest_group(indexer, namespace, required_labels(selector)))
     found, labels, matches = {}, None, False
@@ -118,7 +122,7 @@ def matching(indexer: Indexer[T], namespace: str, selector: Selector) -> dict[st
     return found
 
 
-class CandidateFeed(Feed[T]):
+class CandidateFeed[T: Object](Feed[T]):
     """A feed of the objects in a namespace that may have all of these labels."""
 
     __slots__ = ("_namespace",)
@@ -142,7 +146,7 @@ def _index_by_selector(obj: Any) -> tuple[str, ...]:
     return tuple(accumulate((*values, _END), initial=namespace))[1:]
 
 
-def candidate_selectors(indexer: Indexer[T], obj: Object) -> dict[str, T]:
+def candidate_selectors[T: Object](indexer: Indexer[T], obj: Object) -> dict[str, T]:
     """Return the cached objects, such as Services, whose ``spec.selector`` may match ``obj``."""
     if not indexer.items:
         return {}

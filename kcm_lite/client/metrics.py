@@ -7,7 +7,7 @@ import re
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
 from math import inf, isfinite, isnan
-from typing import Any, ClassVar, Generic, Protocol, TypeVar
+from typing import Any, ClassVar, Protocol
 
 from kcm_lite.clock import Clock
 
@@ -124,10 +124,7 @@ class Metric(Protocol):
         """Yield a (name suffix, extra label, value) tuple for each sample."""
 
 
-M = TypeVar("M", bound=Metric)
-
-
-class Family(Generic[M]):
+class Family[M: Metric]:
     """A metric family, with one counter, gauge or histogram per combination of label values."""
 
     def __init__(self, name: str, help: str, labels: Sequence[str], make: Callable[[], M]) -> None:
@@ -194,7 +191,7 @@ class Registry:
         Histogram(bounds)
         return self._register(Family(name, help, labels, lambda: Histogram(bounds)))
 
-    def _register(self, family: Family[M]) -> Family[M]:
+    def _register[M: Metric](self, family: Family[M]) -> Family[M]:
         known = self._families.setdefault(family.name, family)
         if known.definition() != family.definition():
             raise ValueError(f"{family.name} is already registered as a different metric")

@@ -53,7 +53,7 @@ class Backoff:
 
 
 # %% book/kubernetes/07_informers.ipynb#5fce1668
-class Source(Protocol[T]):
+class Source(Protocol[T]):  # type: ignore[misc]
     """The client interface that a reflector uses to list and watch one type."""
 
     async def list(self) -> ObjectList[T]:

@@ -16,7 +16,7 @@ from kcm_lite.reconcile.loop import ControllerContext, ControlLoop, Run
 AGENT, QUEUE, WORKERS = "clusterrole-aggregation-controller", "ClusterRoleAggregator", 5
 AGGREGATED = "aggregated"  # both the name of the index and its only value
 
-Rule = dict[str, tuple[str, ...]]
+type Rule = dict[str, tuple[str, ...]]
 
 
 def rules_of(role: OpenObject) -> list[Rule]:

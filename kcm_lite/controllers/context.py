@@ -1,7 +1,6 @@
 """The feature gates that select a Kubernetes version's behavior in all controllers."""
 
 from dataclasses import dataclass, fields
-from typing import TypeVar
 
 from kcm_lite.controllers.deployment import types as deployment_types
 from kcm_lite.controllers.job import types as job_types
@@ -11,8 +10,6 @@ from kcm_lite.controllers.setup.builtin import CONTROLLERS
 from kcm_lite.reconcile.loop import METRICS_TODAY, MetricsGates
 
 __all__ = ["CONTROLLERS", "RELEASE_1_22", "TODAY", "Gates"]
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +29,7 @@ class Gates:
     _claim_protection: gates.ClaimProtectionGates = gates.CLAIM_PROTECTION
     _cron_job: gates.CronJobGates = gates.CRON_JOB
 
-    def of(self, switches: type[T], /) -> T:
+    def of[T](self, switches: type[T], /) -> T:
         """Return the feature gates of the given type, or their defaults if none are set."""
         for part in fields(self):
             if isinstance(value := getattr(self, part.name), switches):

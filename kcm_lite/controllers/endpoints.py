@@ -59,10 +59,10 @@ from kcm_lite.trace import Trace
 CAPACITY = 1000
 """The maximum number of addresses in an Endpoints object. The rest are truncated."""
 
-Subsets = tuple[EndpointSubset, ...]
-_AddressesByPort = dict[SubsetPort | None, dict[EndpointAddress, bool]]
+type Subsets = tuple[EndpointSubset, ...]
+type _AddressesByPort = dict[SubsetPort | None, dict[EndpointAddress, bool]]
 """The addresses for each port, with their readiness. The key None holds those without a port."""
-Entries = list[tuple[SubsetPort | None, EndpointAddress, bool]]
+type Entries = list[tuple[SubsetPort | None, EndpointAddress, bool]]
 """The port, address and readiness entries that one pod contributes."""
 
 

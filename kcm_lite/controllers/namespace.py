@@ -230,7 +230,7 @@ _FALSE_CONDITIONS = {
 }
 """The reason and message of each condition when it is false."""
 
-_TrueConditions = dict[str, tuple[str, str]]
+type _TrueConditions = dict[str, tuple[str, str]]
 """The reason and message of each condition that is true."""
 
 

@@ -94,7 +94,7 @@ QUEUE = "noexec_taint_node"
 WORKERS = 8
 TRIES, PAUSE = 5, 0.01
 
-Taints = tuple[Taint, ...]
+type Taints = tuple[Taint, ...]
 
 
 @dataclass(slots=True, eq=False)

@@ -32,7 +32,7 @@ CONFIGZ = "kubecontrollermanager.config.k8s.io"
 TEXT, JSON = "text/plain; charset=utf-8", "application/json"
 METRICS = "text/plain; version=0.0.4; charset=utf-8"
 
-Check = Callable[[], None]
+type Check = Callable[[], None]
 
 
 @dataclass

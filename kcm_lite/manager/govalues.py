@@ -10,17 +10,15 @@ import struct
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from kcm_lite.api.codec import addresses
 from kcm_lite.api.golang import format_duration, parse_bool, parse_duration, quote
 from kcm_lite.api.quantity import Quantity, parse_quantity
 
-T = TypeVar("T")
-
 
 @dataclass(frozen=True)
-class Kind(Generic[T]):
+class Kind[T]:
     """The type of a flag's value.
 
     Attributes:
@@ -179,7 +177,7 @@ def _number(value: float) -> str:
     return repr(value).removesuffix(".0")
 
 
-def _each(parse: Callable[[str], T]) -> Callable[[str], list[T]]:
+def _each[T](parse: Callable[[str], T]) -> Callable[[str], list[T]]:
     return lambda text: [parse(part) for part in text.split(",")]
 
 

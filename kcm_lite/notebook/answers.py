@@ -72,8 +72,8 @@ class Feedback:
             plots.renderer(self.plot.figure, self.plot.caption)
 
 
-Answer = Callable[..., Any]
-Checker = Callable[[Answer], Feedback]
+type Answer = Callable[..., Any]
+type Checker = Callable[[Answer], Feedback]
 """Returns the feedback for an answer. It can also raise `Mistake` at any depth."""
 
 

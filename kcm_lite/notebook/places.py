@@ -30,7 +30,7 @@ DEFINITION = re.compile(r"^(?:(?:async def|def|class) (\w+)|(\w+) *(?::.*)?=)", 
 """This also works for a cell with a syntax error."""
 MAX_NAMES = 3
 
-Finder = Callable[[int, str], tuple[Cell, str] | None]
+type Finder = Callable[[int, str], tuple[Cell, str] | None]
 """Returns the cell with a chapter and an ID, and the heading above it."""
 
 _finder: Finder | None = None

@@ -6,7 +6,7 @@ from html import escape
 from kcm_lite.viz.figures import COLOURS, SETS, Figure
 from kcm_lite.viz.parts import Json, annotation
 
-Marks = Sequence[tuple[float, str]]
+type Marks = Sequence[tuple[float, str]]
 ROW = 18
 """The height of a label, in pixels."""
 MARGINS = 100

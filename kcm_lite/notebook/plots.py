@@ -18,7 +18,7 @@ from kcm_lite.viz.parts import Json, bars
 from kcm_lite.viz.show import WIDTH, captioned
 from kcm_lite.viz.workloads.output import require
 
-Series = Mapping[str, Iterable[Sequence[float]]]
+type Series = Mapping[str, Iterable[Sequence[float]]]
 
 PALETTE = {
     "grey": SETS[0],

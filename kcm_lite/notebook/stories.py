@@ -124,7 +124,7 @@ def _pause(sandbox: Sandbox) -> str:
     return _update(sandbox, ref)
 
 
-Story = Callable[[Sandbox], str]
+type Story = Callable[[Sandbox], str]
 """Acts on a sandbox, and returns the reference of the object whose status is compared."""
 
 STORIES: dict[str, Story] = {

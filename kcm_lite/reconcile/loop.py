@@ -20,7 +20,7 @@ import random
 from collections.abc import Callable, Coroutine, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property, partial
-from typing import Any, Literal, NamedTuple, Protocol, TypeVar, get_args
+from typing import Any, Literal, NamedTuple, Protocol, get_args
 
 from kcm_lite.api.kinds.lookup import Kinds
 from kcm_lite.api.meta import Object, object_key
@@ -38,10 +38,6 @@ from kcm_lite.reconcile.owners import enqueue_owners
 from kcm_lite.reconcile.retry import sync_or_drop
 from kcm_lite.reconcile.worker import Sync, start_workers
 from kcm_lite.trace import Trace
-
-T = TypeVar("T")
-_O = TypeVar("_O", bound=Object)
-_K = TypeVar("_K", bound=Hashable)
 
 Run = Callable[[], Coroutine[Any, Any, None]]
 """Starts a controller's workers once its caches have synced."""
@@ -61,18 +57,18 @@ class Idle:
         """Do nothing."""
 
 
-Sign = Callable[[Mapping[str, str]], str]
+type Sign = Callable[[Mapping[str, str]], str]
 """Creates a signed JSON Web Token from a set of claims."""
 
 
-DebugHandler = Callable[[str, Mapping[str, Sequence[str]]], tuple[str, str] | None]
+type DebugHandler = Callable[[str, Mapping[str, Sequence[str]]], tuple[str, str] | None]
 """Maps a path and query to a content type and body, or to None for an unknown path."""
 
 
 class Switches(Protocol):
     """The feature gates that determine which Kubernetes version the controllers emulate."""
 
-    def of(self, switches: type[T], /) -> T:
+    def of[T](self, switches: type[T], /) -> T:
         """Return the feature gates of the given type. The defaults match v1.36."""
 
 
@@ -126,7 +122,7 @@ class ControllerContext:
     root_ca: Callable[[], bytes] = bytes
     token_signer: Callable[[], Sign | None] = lambda: None
 
-    def setting(self, flag: str, default: T) -> T:
+    def setting[T](self, flag: str, default: T) -> T:
         """Return a flag's value, or ``default`` if the flag is not in ``settings``."""
         value: T = self.settings.get(flag, default)
         return value
@@ -212,20 +208,20 @@ class ControlLoop:
         """Records Kubernetes events."""
         return EventRecorder(self.client, self.clock, self._event_source)
 
-    def new_queue(
+    def new_queue[K: Hashable](
         self,
         name: str,
-        limiter: RateLimiter[_K] | None = None,
+        limiter: RateLimiter[K] | None = None,
         *,
         queue_type: type[RateLimitingQueue[Any]] = RateLimitingQueue,
-    ) -> RateLimitingQueue[_K]:
+    ) -> RateLimitingQueue[K]:
         """Return an additional work queue with metrics and tracing, to pass to `add_workers`."""
         metrics = queue_metrics(self._context.metrics, name, self.clock)
         return queue_type(
             name, clock=self.clock, limiter=limiter, trace=self.trace, metrics=metrics
         )
 
-    def informer(self, kind: type[_O]) -> SharedInformer[_O]:
+    def informer[O: Object](self, kind: type[O]) -> SharedInformer[O]:
         """Return a kind's shared informer, and make `run` wait for its cache.
 
         Nothing is enqueued. Use this to read a kind, or to add your own event handlers.
@@ -237,13 +233,13 @@ class ControlLoop:
         self._caches.append(informer)
         return informer
 
-    def reconciles(
+    def reconciles[O: Object](
         self,
-        kind: type[_O],
+        kind: type[O],
         *,
         on: Sequence[_Event] = _EVENTS,
-        when: Callable[[_O], bool] | None = None,
-    ) -> SharedInformer[_O]:
+        when: Callable[[O], bool] | None = None,
+    ) -> SharedInformer[O]:
         """Enqueue the key of each object of this kind that changes, and return the informer.
 
         Args:
@@ -255,14 +251,14 @@ class ControlLoop:
             problem = f"already reconciles {self._reconciled.kind.KIND}"
             raise ValueError(f"{self.name} {problem}; use owns() or watches() for other kinds")
 
-        def enqueue(obj: _O, old: _O | None) -> None:
+        def enqueue(obj: O, old: O | None) -> None:
             if when is None or when(obj):
                 self.queue.add(object_key(obj))
 
         self._reconciled = informer = self._subscribe(kind, on, enqueue)
         return informer
 
-    def owns(self, kind: type[_O]) -> SharedInformer[_O]:
+    def owns[O: Object](self, kind: type[O]) -> SharedInformer[O]:
         """Enqueue the owner of each object of this kind that changes, and return the informer.
 
         The object's controller reference must match the name and UID of a cached object of the
@@ -274,13 +270,13 @@ class ControlLoop:
         enqueue = partial(enqueue_owners, self.queue, self._reconciled)
         return self._subscribe(kind, _EVENTS, enqueue, owner=self._reconciled.kind.KIND)
 
-    def watches(
+    def watches[O: Object](
         self,
-        kind: type[_O],
-        keys: Callable[[_O], str | Iterable[str] | None],
+        kind: type[O],
+        keys: Callable[[O], str | Iterable[str] | None],
         *,
         on: Sequence[_Event] = _EVENTS,
-    ) -> SharedInformer[_O]:
+    ) -> SharedInformer[O]:
         """Enqueue the keys that a change to another kind affects, and return its informer.
 
         Args:
@@ -291,11 +287,11 @@ class ControlLoop:
         """
         self._check_callable("keys", keys)
 
-        def keys_of(obj: _O | None) -> Iterable[str]:
+        def keys_of(obj: O | None) -> Iterable[str]:
             found = None if obj is None else keys(obj)
             return (found,) if isinstance(found, str) else found or ()
 
-        def enqueue(obj: _O, old: _O | None) -> None:
+        def enqueue(obj: O, old: O | None) -> None:
             for key in dict.fromkeys((*keys_of(old), *keys_of(obj))):
                 self.queue.add(key)
 
@@ -367,13 +363,13 @@ class ControlLoop:
         for cache in self._caches or [*self._context.informers.informers.values()]:
             await cache.processor.synced.wait()
 
-    def _subscribe(
+    def _subscribe[O: Object](
         self,
-        kind: type[_O],
+        kind: type[O],
         on: Sequence[_Event],
-        enqueue: Callable[[_O, _O | None], None],
+        enqueue: Callable[[O, O | None], None],
         owner: str = "",
-    ) -> SharedInformer[_O]:
+    ) -> SharedInformer[O]:
         """Call ``enqueue`` with an object's latest state and, for an update, its previous one."""
         if not set(on) <= set(_EVENTS):
             raise ValueError(f"{self.name}: on must list events from {_EVENTS}, not {on!r}")

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any
 
 from kcm_lite.api.meta import Object, OwnerReference, controller_of, object_key
 from kcm_lite.api.selectors import SelectorError, label_selector_as_selector
@@ -10,10 +10,10 @@ from kcm_lite.client.cache import NAMESPACE_INDEX
 from kcm_lite.client.informer import Cache
 from kcm_lite.client.workqueue import RateLimitingQueue
 
-O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 
-
-def resolve_owner(cache: Cache[O], namespace: str, ref: OwnerReference | None) -> O | None:
+def resolve_owner[O: Object](
+    cache: Cache[O], namespace: str, ref: OwnerReference | None
+) -> O | None:
     """Return the cached object that an owner reference in ``namespace`` points to, or None.
 
     The UID must match, because a recreated owner does not inherit its predecessor's dependents.
@@ -25,12 +25,12 @@ def resolve_owner(cache: Cache[O], namespace: str, ref: OwnerReference | None) -
     return owner if owner is not None and owner.metadata.uid == ref.uid else None
 
 
-def controlling_owner(obj: Object, cache: Cache[O]) -> O | None:
+def controlling_owner[O: Object](obj: Object, cache: Cache[O]) -> O | None:
     """Return the cached object that controls ``obj``, or None."""
     return resolve_owner(cache, obj.metadata.namespace, controller_of(obj))
 
 
-def enqueue_owners(
+def enqueue_owners[O: Object](
     queue: RateLimitingQueue[str], cache: Cache[O], obj: Object, old: Object | None = None
 ) -> None:
     """Enqueue an object's controlling owner, and its previous one if an update replaced it."""
@@ -43,7 +43,7 @@ def enqueue_owners(
         queue.add(object_key(owner))
 
 
-def potential_adopters(orphan: Object, cache: Cache[O]) -> Iterator[O]:
+def potential_adopters[O: Object](orphan: Object, cache: Cache[O]) -> Iterator[O]:
     """Yield the owners whose selectors match an orphan. An empty selector matches nothing."""
     meta = orphan.metadata
     if not meta.labels:
@@ -56,13 +56,15 @@ def potential_adopters(orphan: Object, cache: Cache[O]) -> Iterator[O]:
                 yield owner
 
 
-def enqueue_adopters(queue: RateLimitingQueue[str], cache: Cache[O], orphan: Object) -> None:
+def enqueue_adopters[O: Object](
+    queue: RateLimitingQueue[str], cache: Cache[O], orphan: Object
+) -> None:
     """Enqueue the owners that could adopt an orphan."""
     for owner in potential_adopters(orphan, cache):
         queue.add(object_key(owner))
 
 
-def enqueue_affected(
+def enqueue_affected[O: Object](
     queue: RateLimitingQueue[str], cache: Cache[O], old: Object, cur: Object
 ) -> O | None:
     """Enqueue an updated object's previous, current and potential owners; return the current."""

@@ -2,7 +2,6 @@
 
 from collections.abc import Awaitable, Callable, Hashable, Iterable
 from contextlib import suppress
-from typing import TypeVar
 
 from kcm_lite.api.errors import Conflict
 from kcm_lite.client.ratelimit import (
@@ -16,9 +15,6 @@ from kcm_lite.clock import Clock
 from kcm_lite.reconcile.decisions import Traced, record_decision
 from kcm_lite.reconcile.worker import Sync, is_panic
 
-T = TypeVar("T")
-K = TypeVar("K", bound=Hashable)
-
 # The seconds before each retry. Upstream adds jitter to them.
 DEFAULT_RETRY = (0.01, 0.01, 0.01, 0.01)
 DEFAULT_BACKOFF = (0.01, 0.05, 0.25)
@@ -29,7 +25,7 @@ def is_newer(a: str, b: str) -> bool:
     return a.isdecimal() and b.isdecimal() and int(a) > int(b)
 
 
-async def retry_on_conflict(
+async def retry_on_conflict[T](
     clock: Clock, delays: Iterable[float], attempt: Callable[[bool], Awaitable[T]]
 ) -> T:
     """Call ``attempt``, and call it again after each of the delays while it raises `Conflict`.
@@ -54,7 +50,7 @@ def backoff_limiter(clock: Clock, first: float, longest: float) -> RateLimiter[s
     )
 
 
-async def sync_or_drop(
+async def sync_or_drop[K: Hashable](
     source: Traced, name: str, queue: RateLimitingQueue[K], sync: Sync[K], retries: int, key: K
 ) -> None:
     """Sync a key. Suppress the error of the last retry, so that the worker does not requeue it."""

@@ -27,7 +27,7 @@ from kcm_lite.client.clientset import Client
 from kcm_lite.reconcile.podcontrol import new_controller_ref
 from kcm_lite.reconcile.podutil import pod_controller_index_key
 
-Revisions = Sequence[ControllerRevision]
+type Revisions = Sequence[ControllerRevision]
 
 REVISION_LABEL = "controller-revision-hash"
 """The label that identifies a pod's revision."""

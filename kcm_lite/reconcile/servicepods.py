@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
 from functools import lru_cache
 from ipaddress import ip_address
-from typing import Generic, TypeVar
 
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import ObjectMeta, object_key, replace
@@ -20,8 +19,6 @@ from kcm_lite.client.labelindex import CandidateFeed, candidate_selectors, candi
 from kcm_lite.reconcile.decisions import Traced, record_decision
 from kcm_lite.reconcile.podutil import is_pod_ready, is_pod_terminal, pod_ready_condition
 from kcm_lite.reconcile.trackers import should_track_selector
-
-V = TypeVar("V")
 
 TRIGGER_TIME = "endpoints.kubernetes.io/last-change-trigger-time"
 """The annotation that records the time of the change that triggered the last endpoints update."""
@@ -42,7 +39,7 @@ def pods_of(service: Service, pods: Indexer[Pod]) -> list[Pod]:
     return [pod for pod in found if selects(service, pod)]
 
 
-class PerPod(Generic[V]):
+class PerPod[V]:
     """A cache of per-pod results for each Service. Usually only one pod changes between syncs."""
 
     def __init__(self) -> None:

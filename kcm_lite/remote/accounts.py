@@ -19,7 +19,7 @@ NAMESPACE = "kube-system"
 SECONDS = 3600
 RENEWED_AFTER = 0.8  # fraction of the token's lifetime
 
-Ask = Callable[[Call], Awaitable[Any]]
+type Ask = Callable[[Call], Awaitable[Any]]
 """Sends a request with the controller manager's own credentials."""
 
 

@@ -27,7 +27,7 @@ _AGGREGATED = f"{JSON};g=apidiscovery.k8s.io;as=APIGroupDiscoveryList"
 ACCEPT = f"{_AGGREGATED};v=v2,{_AGGREGATED};v=v2beta1,{JSON}"
 """Servers before 1.27 have no aggregated discovery, and need one request per group version."""
 
-Ask = Callable[[Call, str], Awaitable[Any]]
+type Ask = Callable[[Call, str], Awaitable[Any]]
 """Sends a request as the given user agent, and returns the parsed response."""
 
 
@@ -157,7 +157,7 @@ def _partial_type(kind: type[Object]) -> type[Object]:
 
 _FAILURES = (StatusError, OSError, msgspec.ValidationError)
 
-_Found = dict[str, list[APIResource] | str]
+type _Found = dict[str, list[APIResource] | str]
 """The kinds of each group version, or the reason why they are unknown."""
 
 

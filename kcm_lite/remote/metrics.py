@@ -6,7 +6,6 @@ See: upstream ``pkg/controller/podautoscaler/metrics`` and ``k8s.io/metrics/pkg/
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from datetime import UTC, datetime
-from typing import TypeVar
 from urllib.parse import quote
 
 import msgspec
@@ -22,8 +21,6 @@ from kcm_lite.remote.discovery import Ask, DiscoveredKinds, Named, Wire
 from kcm_lite.remote.requests import Call
 from kcm_lite.remote.statuses import ServiceUnavailable
 
-T = TypeVar("T")
-
 AGENT = "horizontal-pod-autoscaler"
 """The HPA controller's user agent, whose service account is allowed to read metrics."""
 
@@ -32,7 +29,7 @@ DEFAULT_WINDOW = 60.0
 """The window of a custom metric that states none, in seconds."""
 
 _NEVER = datetime.min.replace(tzinfo=UTC)
-_Amount = str | int | float
+type _Amount = str | int | float
 
 
 class _Container(Named):
@@ -133,7 +130,7 @@ class HttpMetrics:
                 return version
         raise ValueError("no known available metric versions found")
 
-    async def _get(
+    async def _get[T](
         self,
         item: type[T],
         api_version: str,

@@ -24,7 +24,7 @@ class _Event(msgspec.Struct):
 
 _READ = msgspec.json.Decoder(_Event)
 
-Observer = Callable[[str, dict[str, Any]], None]
+type Observer = Callable[[str, dict[str, Any]], None]
 
 
 class HttpWatch:

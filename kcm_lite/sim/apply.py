@@ -12,7 +12,7 @@ import json
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from kcm_lite.api.codec.fieldtable import type_of
 from kcm_lite.api.codec.patchmeta import patch_meta
@@ -31,8 +31,6 @@ from kcm_lite.sim.kubectl import CommandError
 from kcm_lite.sim.manifests.reading import SIMULATED_KINDS, Loaded, key_of
 from kcm_lite.trace import ApiWrite, Note, Record
 from kcm_lite.util.escaping import escape
-
-O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 
 JSON = Mapping[str, Any]
 
@@ -83,7 +81,7 @@ def outcome(obj: Loaded, stored: Object | None, records: Iterable[Record]) -> st
     return f"{kind.lower()}{'.' if group else ''}{group}/{name} {what}"
 
 
-def apply(server: APIServer, obj: O, manifest: JSON | None = None) -> O:
+def apply[O: Object](server: APIServer, obj: O, manifest: JSON | None = None) -> O:
     """Create an object, or update the existing object to match the manifest.
 
     Args:

@@ -17,7 +17,7 @@ import re
 import time
 from collections.abc import Callable, Mapping
 from inspect import iscoroutine
-from typing import Any, TypeVar
+from typing import Any
 
 from kcm_lite.api.apps import DaemonSet
 from kcm_lite.api.scheme import resource_of
@@ -44,8 +44,6 @@ from kcm_lite.testing.convergence import (
 from kcm_lite.testing.podcounts import Count, pod_counts
 from kcm_lite.testing.served import Served
 from kcm_lite.util.values import plain_arguments
-
-_T = TypeVar("_T")
 
 WATCH_LAG = 0.1
 """Seconds that the controllers need to observe a change, unless a fault delays them."""
@@ -91,9 +89,9 @@ def assert_converges(cluster: Cluster, within: float) -> float:
 
 
 @plain_arguments
-def assert_eventually(
-    cluster: Cluster | Served, condition: Callable[[], _T], within: float = 60.0
-) -> _T:
+def assert_eventually[T](
+    cluster: Cluster | Served, condition: Callable[[], T], within: float = 60.0
+) -> T:
     """Wait until a function returns a true value, and return that value.
 
     Args:

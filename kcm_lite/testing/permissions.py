@@ -23,7 +23,7 @@ from kcm_lite.sim.sandbox import Sandbox, SentRequest
 from kcm_lite.sim.sandbox.journal import UnstoredGrant
 from kcm_lite.trace import ApiWrite
 
-Event = ApiWrite | UnstoredGrant | SentRequest
+type Event = ApiWrite | UnstoredGrant | SentRequest
 
 
 def missing_permissions(

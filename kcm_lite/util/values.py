@@ -10,12 +10,9 @@ from functools import wraps
 from inspect import signature
 from operator import is_
 from types import MappingProxyType
-from typing import Any, ParamSpec, TypeVar, cast
+from typing import Any, cast
 
 from msgspec import Struct, structs
-
-_P = ParamSpec("_P")
-_T = TypeVar("_T")
 
 _PLAIN = frozenset({str, int, float, bool, type(None)})
 _MAPPINGS = (dict, MappingProxyType, MutableMapping)  # another one may record what is read
@@ -29,12 +26,12 @@ _CONVERSIONS: dict[str, Callable[[Any], object]] = {  # by the kind of the dtype
 }
 
 
-def plain(value: _T) -> _T:
+def plain[T](value: T) -> T:
     """Replace NumPy's scalars at any depth, and ``pd.NA`` with NaN. Only what changes is copied."""
     if not hasattr(sys.modules.get("numpy"), "generic"):
         return value
     try:
-        return cast(_T, _converted(value))
+        return cast(T, _converted(value))
     except RecursionError:  # the value contains itself, which its validation reports
         return value
 
@@ -61,14 +58,14 @@ def _converted(value: Any) -> Any:
     return math.nan if type(value).__name__ == "NAType" else value
 
 
-def plain_arguments(function: Callable[_P, _T]) -> Callable[_P, _T]:
+def plain_arguments[**P, T](function: Callable[P, T]) -> Callable[P, T]:
     """Make a public function convert its arguments with `plain`, and reject one that is NaN.
 
     This adds a frame to the stack, so the function must warn with `kcm_lite.sim.arguments.warn`.
     """
 
     @wraps(function)
-    def converting(*args: _P.args, **kwargs: _P.kwargs) -> _T:
+    def converting(*args: P.args, **kwargs: P.kwargs) -> T:
         __tracebackhide__ = True
         args = plain(args)
         kwargs = plain(kwargs)

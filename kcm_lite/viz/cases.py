@@ -33,7 +33,7 @@ LINES = 12
 """The number of timeline lines in a readout."""
 
 
-Steps = list[tuple[float, int]]
+type Steps = list[tuple[float, int]]
 
 
 def read_cases(folder: str | Path) -> dict[str, Scenario]:

@@ -10,7 +10,7 @@ from typing import Any
 from kcm_lite.viz.parts import annotation, axis_number, bars, step_line, until
 from kcm_lite.viz.rows import STATES, Row
 
-Figure = dict[str, Any]
+type Figure = dict[str, Any]
 """A plotly.js figure, with the keys ``data`` and ``layout``."""
 
 COLOURS = {

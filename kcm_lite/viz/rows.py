@@ -19,7 +19,7 @@ from kcm_lite.trace import ApiWrite, QueueOp, Trace
 STATES = ("unscheduled", "pending", "running", "ready", "terminating", "succeeded", "failed")
 """The states in a pod's lifecycle, in order."""
 
-Row = dict[str, Any]
+type Row = dict[str, Any]
 
 
 class Rows(NamedTuple):

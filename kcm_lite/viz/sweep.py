@@ -46,8 +46,8 @@ from kcm_lite.sim.scenario.sweep import Variants, check_names
 from kcm_lite.util import edits
 from kcm_lite.viz.meter import meter
 
-Point = Mapping[str, Any]
-Grid = Mapping[str, Any] | Iterable[Point]
+type Point = Mapping[str, Any]
+type Grid = Mapping[str, Any] | Iterable[Point]
 
 _CGROUP = Path("/sys/fs/cgroup")
 _OTHER_CODE = "the workers lack the exported cells that you have loaded or edited in this process"

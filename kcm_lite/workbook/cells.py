@@ -42,7 +42,7 @@ UNREADABLE = 0
 LAST_KNOWN: dict[Path, int | None] = {}
 """What `chapter_in` has last found in each file that it could read."""
 
-Json = dict[str, Any]
+type Json = dict[str, Any]
 
 
 class CellError(Exception):

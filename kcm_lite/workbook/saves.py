@@ -8,15 +8,12 @@ import json
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import TypeVar
-
-T = TypeVar("T")
 
 LONGEST_SAVE = 1.0  # seconds
 RETRY_DELAY = 0.02
 
 
-def read_after_save(path: Path, read: Callable[[], T]) -> T:
+def read_after_save[T](path: Path, read: Callable[[], T]) -> T:
     """Call ``read`` again while it raises a `ValueError` and a save can still explain that.
 
     The time counts from the file's last change, so a file that stays damaged delays only one cell.

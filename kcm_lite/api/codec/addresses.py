@@ -18,7 +18,7 @@ from ipaddress import (
 )
 from urllib.parse import SplitResult, urlsplit
 
-Address = IPv4Address | IPv6Address
+type Address = IPv4Address | IPv6Address
 CIDR = IPv4Interface | IPv6Interface
 
 _LEADING_ZEROS = re.compile("(?<![0-9a-fA-F])0+(?=[0-9a-fA-F])")

@@ -32,7 +32,7 @@ from kcm_lite.api.golang import quote
 from kcm_lite.api.kinds.catalog import CURRENT_RELEASE, Release
 from kcm_lite.api.kinds.releases import how_to_select
 
-Check = Callable[[Any], Sequence[DecodeError]]
+type Check = Callable[[Any], Sequence[DecodeError]]
 """A function that returns the errors in a value."""
 
 

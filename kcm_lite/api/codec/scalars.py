@@ -13,7 +13,7 @@ from kcm_lite.api.errors import BadRequest
 from kcm_lite.api.golang import quote
 from kcm_lite.api.quantity import parse_quantity
 
-Decoder = Callable[[Any], Any]
+type Decoder = Callable[[Any], Any]
 """A function that converts a raw value to its Python type, or raises `DecodeError`."""
 
 UNKNOWN_FIELD = "UnknownField"

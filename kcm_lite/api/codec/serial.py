@@ -10,7 +10,7 @@ import typing
 from collections.abc import Mapping
 from datetime import datetime
 from functools import cache
-from typing import Any, Literal, TypeVar, Union, overload
+from typing import Any, Literal, Union, overload
 
 import msgspec
 
@@ -35,16 +35,13 @@ from kcm_lite.api.objects.frozen import frozen
 from kcm_lite.api.objects.rawfields import typed_fields
 from kcm_lite.api.scheme import BY_KIND, BY_TYPE
 
-T = TypeVar("T", bound=msgspec.Struct)
-O = TypeVar("O", bound=Object)  # noqa: E741 - an object
-
 OPEN = (OpenStruct, OpenObject)
 """The base classes that preserve undeclared fields in ``extra``."""
 
 UNKNOWN = "unknown_fields"
 """The attribute where other types store undeclared fields when decoded with ``keep=True``."""
 
-Unknown = Literal["drop", "reject", "keep"]
+type Unknown = Literal["drop", "reject", "keep"]
 """How the decoder handles fields that a type does not declare."""
 
 PARTIAL_TYPES: dict[type[msgspec.Struct], str] = {
@@ -78,7 +75,9 @@ PARTIAL_TYPES: dict[type[msgspec.Struct], str] = {
 
 
 @overload
-def decode(raw: Any, kind: type[O], *, strict: bool = False, keep: bool = False) -> O: ...
+def decode[O: Object](
+    raw: Any, kind: type[O], *, strict: bool = False, keep: bool = False
+) -> O: ...
 @overload
 def decode(raw: Any, kind: None = None, *, strict: bool = False, keep: bool = False) -> Object: ...
 def decode(
@@ -121,7 +120,7 @@ def decode(
     return result
 
 
-def convert(raw: Any, kind: type[T]) -> T:
+def convert[T: msgspec.Struct](raw: Any, kind: type[T]) -> T:
     """Decode part of an object, such as a `LabelSelector`, from wire format.
 
     Raises:

@@ -26,7 +26,7 @@ from kcm_lite.api.kinds.releases import SERVED_RELEASE
 from kcm_lite.api.meta import Object, replace
 from kcm_lite.api.scheme import BY_TYPE, resource_of
 
-Encode = Callable[[Object], dict[str, Any]]
+type Encode = Callable[[Object], dict[str, Any]]
 """A function with the same results as `wire_form`."""
 
 JSON_TYPES = {

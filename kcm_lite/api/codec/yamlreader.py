@@ -44,7 +44,7 @@ TYPES: dict[str, tuple[type, ...]] = {
 }
 """The Python types allowed for each scalar tag."""
 
-Places = dict[int, dict[Any, int]]
+type Places = dict[int, dict[Any, int]]
 """The 1-based line number of each key or item, indexed by the ``id`` of its map or list."""
 
 

@@ -8,7 +8,7 @@ import re
 import struct
 from functools import lru_cache
 
-Scalar = str | int | float | bool | None
+type Scalar = str | int | float | bool | None
 
 TRUE = ("y", "Y", "yes", "Yes", "YES", "true", "True", "TRUE", "on", "On", "ON")
 FALSE = ("n", "N", "no", "No", "NO", "false", "False", "FALSE", "off", "Off", "OFF")

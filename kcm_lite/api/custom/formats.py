@@ -14,7 +14,7 @@ from kcm_lite.api.codec.addresses import parse_cidr, parse_ip, parse_request_uri
 from kcm_lite.api.golang import parse_duration
 from kcm_lite.api.validation.content import is_dns1123_label, is_dns1123_subdomain
 
-Check = Callable[[str], object]
+type Check = Callable[[str], object]
 
 _HEX = "[0-9a-fA-F]"
 _BYTE = r"\s*(0|[1-9]\d?|1\d\d|2[0-4]\d|25[0-5])\s*"

@@ -7,14 +7,12 @@ See: k8s.io/apiextensions-apiserver ``pkg/apiserver/customresource_handler.go``.
 
 import re
 from collections.abc import Mapping
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from kcm_lite.api.custom.schemas import defaulted, pruned
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.meta import Object, OpenObject, replace
 from kcm_lite.api.scheme import Resource
-
-O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 
 
 def content(obj: OpenObject) -> dict[str, Any]:
@@ -35,7 +33,7 @@ def in_version(resource: Resource, api_version: str) -> Resource:
     return resource._versions.get(api_version, resource)
 
 
-def as_stored(resource: Resource, obj: O) -> O:
+def as_stored[O: Object](resource: Resource, obj: O) -> O:
     """Prune and default a custom resource with the schema of its storage version."""
     if not resource._versions or not isinstance(obj, OpenObject):
         return obj
@@ -53,7 +51,7 @@ def version_of(obj: Object) -> str:
     return str(obj.extra.get("apiVersion", obj.API_VERSION))
 
 
-def marked(obj: O, api_version: str) -> O:
+def marked[O: Object](obj: O, api_version: str) -> O:
     """Record the API version that a custom resource is in, unless it is that of its class."""
     assert isinstance(obj, OpenObject)
     extra = {key: value for key, value in obj.extra.items() if key != "apiVersion"}

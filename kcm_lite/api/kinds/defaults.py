@@ -9,7 +9,7 @@ import operator
 import re
 from base64 import b64encode
 from collections.abc import Callable, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 from msgspec.structs import asdict
@@ -64,8 +64,6 @@ from kcm_lite.api.scheduling.priority import DEFAULT_POLICY
 from kcm_lite.api.scheduling.resources import POD_LEVEL, aggregate
 from kcm_lite.api.services import OUTSIDE, Endpoints, EndpointSlice, Service, ServiceSpec
 
-S = TypeVar("S", bound=msgspec.Struct)
-
 POD_OWNERS = frozenset({"DaemonSet", "Job", "ReplicaSet", "ReplicationController", "StatefulSet"})
 """The built-in kinds that create pods from a template."""
 
@@ -95,7 +93,7 @@ def _pull_policy(image: str) -> str:
     return "Always" if image_tag(image) == "latest" else "IfNotPresent"
 
 
-def _filled(part: S, **values: Any) -> S:
+def _filled[S: msgspec.Struct](part: S, **values: Any) -> S:
     """Return the struct with these values set, or the same instance if nothing changes."""
     changes = {
         name: new
@@ -105,13 +103,13 @@ def _filled(part: S, **values: Any) -> S:
     return replace(part, **changes) if changes else part
 
 
-def _each(items: tuple[S, ...], fill: Callable[[S], S]) -> tuple[S, ...]:
+def _each[S: msgspec.Struct](items: tuple[S, ...], fill: Callable[[S], S]) -> tuple[S, ...]:
     """Apply defaults to each item, returning the same tuple if nothing changes."""
     filled = tuple(map(fill, items))
     return items if all(map(operator.is_, items, filled)) else filled
 
 
-def _defaulted(part: S, **defaults: Any) -> S:
+def _defaulted[S: msgspec.Struct](part: S, **defaults: Any) -> S:
     """Return the struct with these values in the fields that are unset.
 
     A zero value counts as unset, unless the field is None by default, like a pointer in Go.
@@ -139,7 +137,7 @@ def _rounded(amounts: Mapping[str, Any]) -> dict[str, Any]:
     return out
 
 
-def _with_rounded(part: S, *fields: str) -> S:
+def _with_rounded[S: msgspec.Struct](part: S, *fields: str) -> S:
     return _filled(part, **{name: _rounded(getattr(part, name)) for name in fields})
 
 
@@ -658,7 +656,7 @@ def default_autoscaler(hpa: HorizontalPodAutoscaler) -> HorizontalPodAutoscaler:
 
 
 JSON = dict[str, Any]
-Fill = Callable[[JSON], None]
+type Fill = Callable[[JSON], None]
 """A function that sets defaults in place, in fields other than metadata and status."""
 
 RBAC = "rbac.authorization.k8s.io"

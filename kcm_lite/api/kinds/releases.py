@@ -3,11 +3,8 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import TypeVar
 
 from kcm_lite.api.kinds.catalog import Release
-
-T = TypeVar("T")
 
 SERVED_RELEASE: ContextVar[Release | None] = ContextVar("served release", default=None)
 """The release of the server that is handling an HTTP request."""
@@ -17,7 +14,7 @@ RELEASE_OPTION: ContextVar[str] = ContextVar("release option", default='Cluster(
 
 
 @contextmanager
-def using(variable: ContextVar[T], value: T) -> Iterator[None]:
+def using[T](variable: ContextVar[T], value: T) -> Iterator[None]:
     """Set a context variable in this block."""
     token = variable.set(value)
     try:

@@ -10,7 +10,7 @@ See: kubernetes ``pkg/registry`` and k8s.io/apiserver ``pkg/registry/rest``.
 import pkgutil
 from collections.abc import Callable, Iterator, MutableMapping
 from functools import cache
-from typing import Any, TypeVar
+from typing import Any
 
 from kcm_lite.api.apps import (
     TEMPLATE_GENERATION,
@@ -55,8 +55,6 @@ from kcm_lite.api.validation.meta import (
     validate_generic_meta_update,
 )
 
-O = TypeVar("O", bound=Object)  # noqa: E741 - an object
-
 
 def strategy_of(resource: Resource) -> Strategy[Any]:
     """Build a strategy from a resource's registered rules."""
@@ -76,18 +74,18 @@ def complete_strategy(rules: Rules[Any], resource: Resource, generation: bool) -
     empty: Any = resource.type()
     empty_status = {"status": empty.status} if resource.has_status else {}
 
-    def drop_status(obj: O) -> O:
+    def drop_status[O: Object](obj: O) -> O:
         meta = obj.metadata
         if generation and meta.generation != 1:
             meta = replace(meta, generation=1)
         return replace(obj, metadata=meta, **empty_status)
 
-    def keep_status(new: O, old: O) -> O:
+    def keep_status[O: Object](new: O, old: O) -> O:
         if resource.has_status:
             new = _keep(new, old, "status")
         return raise_generation(new, old, spec_fields) if generation else new
 
-    def keep_spec(new: O, old: O) -> O:
+    def keep_spec[O: Object](new: O, old: O) -> O:
         return _keep(new, old, *spec_fields)
 
     check = rules.check or (lambda obj: [])
@@ -108,7 +106,7 @@ def complete_strategy(rules: Rules[Any], resource: Resource, generation: bool) -
     )
 
 
-def _keep(new: O, old: O, *fields: str) -> O:
+def _keep[O: Object](new: O, old: O, *fields: str) -> O:
     """Return the new object with these fields copied from the old one."""
     for name in fields:
         if getattr(new, name) is not (kept := getattr(old, name)):
@@ -116,7 +114,7 @@ def _keep(new: O, old: O, *fields: str) -> O:
     return new
 
 
-def raise_generation(new: O, old: O, parts: tuple[str, ...] = ("spec",)) -> O:
+def raise_generation[O: Object](new: O, old: O, parts: tuple[str, ...] = ("spec",)) -> O:
     """Increment the new object's generation if any field in ``parts`` has changed."""
     for part in parts:
         if _has_changed(new, old, part):
@@ -125,7 +123,7 @@ def raise_generation(new: O, old: O, parts: tuple[str, ...] = ("spec",)) -> O:
     return new
 
 
-def _has_changed(new: O, old: O, part: str) -> bool:
+def _has_changed[O: Object](new: O, old: O, part: str) -> bool:
     now, was = getattr(new, part), getattr(old, part)
     if now == was:
         return not json_equal(now, was)
@@ -135,7 +133,7 @@ def _has_changed(new: O, old: O, part: str) -> bool:
     return not semantic_equal(now, was, kind if part == "extra" else type_at(kind, part))
 
 
-def _with_generic_update(
+def _with_generic_update[O: Object](
     validate: Callable[[O, O], Causes], namespaced: bool
 ) -> Callable[[O, O], Causes]:
     def check(new: O, old: O) -> Causes:

@@ -12,7 +12,7 @@ import typing
 from collections.abc import Callable, Mapping
 from datetime import datetime
 from types import UnionType
-from typing import Any, NoReturn, TypeVar, Union
+from typing import Any, NoReturn, Union
 
 import msgspec
 from msgspec.structs import force_setattr, replace
@@ -21,10 +21,8 @@ from kcm_lite.api.objects.memo import CACHES, MOST_KNOWN, identity
 from kcm_lite.api.objects.rawfields import typed_fields
 from kcm_lite.api.services import Endpoints, EndpointSubset
 
-S = TypeVar("S", bound=msgspec.Struct)
-
-Freeze = Callable[[Any, "FrozenDict", Any], Any]
-Plan = tuple[Callable[[Any], tuple[Any, ...]], tuple[tuple[str, Freeze, "FrozenDict"], ...]]
+type Freeze = Callable[[Any, "FrozenDict", Any], Any]
+type Plan = tuple[Callable[[Any], tuple[Any, ...]], tuple[tuple[str, Freeze, "FrozenDict"], ...]]
 
 _NOTHING = itertools.repeat(None)
 
@@ -83,7 +81,7 @@ for _class, _names in _CHANGES.items():
         setattr(_class, _name, _reject_change)
 
 
-def frozen(struct: S, before: S | None = None) -> S:
+def frozen[S: msgspec.Struct](struct: S, before: S | None = None) -> S:
     """Return a struct whose maps and lists are read-only at every depth.
 
     Parts that are already frozen are reused, so an object from the store is returned unchanged.
@@ -111,12 +109,12 @@ def frozen(struct: S, before: S | None = None) -> S:
     return replace(struct, **changes) if changes else struct
 
 
-def _part(struct: S, empty: FrozenDict, old: Any) -> S:
+def _part[S: msgspec.Struct](struct: S, empty: FrozenDict, old: Any) -> S:
     """Freeze a nested struct."""
     return frozen(struct, old if type(old) is type(struct) else None)
 
 
-def _shared_part(struct: S, empty: FrozenDict, old: Any) -> S:
+def _shared_part[S: msgspec.Struct](struct: S, empty: FrozenDict, old: Any) -> S:
     """Freeze a widely shared struct, reusing the cached result unless its maps have changed."""
     found = _known.get(identity(struct))
     if found is None or (found[0] is not found[1] and found[0] != found[1]):

@@ -7,10 +7,7 @@ spec, so its defaults and validation errors need to be computed only once.
 import inspect
 from collections.abc import Callable
 from functools import wraps
-from typing import Any, ParamSpec, TypeVar
-
-P = ParamSpec("P")
-R = TypeVar("R")
+from typing import Any
 
 MOST_KNOWN = 16_384  # enough for one pod spec per node in a 5,000-node cluster
 
@@ -26,7 +23,7 @@ def clear_caches() -> None:
         cache.clear()
 
 
-def by_identity(function: Callable[P, R]) -> Callable[P, R]:
+def by_identity[**P, R](function: Callable[P, R]) -> Callable[P, R]:
     """Cache a pure function by the identity of its first argument and the value of the others.
 
     The cache keeps the first argument alive, so that its ``id`` cannot be reused. When the cache is

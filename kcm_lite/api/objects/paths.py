@@ -16,7 +16,7 @@ import msgspec
 from kcm_lite.api.meta import OpenObject, OpenStruct
 from kcm_lite.api.objects.rawfields import is_raw
 
-Step = str | int | Callable[[Any], bool]
+type Step = str | int | Callable[[Any], bool]
 """A field name, a list index, or a predicate that selects list items."""
 
 OLDER = {"status.successful": "status.succeeded"}
@@ -92,7 +92,7 @@ _OPERATORS: Mapping[str, Callable[[Any, Any], bool]] = {
     ">": operator.gt,
     ">=": operator.ge,
 }
-_Selector = Callable[[Any], Iterable[Any]]
+type _Selector = Callable[[Any], Iterable[Any]]
 
 
 def jsonpath(value: Any, path: str) -> list[Any]:

@@ -5,12 +5,10 @@ that reads or hashes raw fields needs no second case.
 """
 
 from functools import cache, partial
-from typing import Any, TypeVar
+from typing import Any
 
 import msgspec
 from msgspec.structs import FieldInfo, force_setattr
-
-S = TypeVar("S", bound=msgspec.Struct)
 
 RAW: Any = msgspec.UNSET
 """The default of such a field. Its class needs `raw_fields`, and `store` in ``__post_init__``."""
@@ -18,7 +16,7 @@ RAW: Any = msgspec.UNSET
 _SLOTS: dict[type, dict[str, Any]] = {}  # by class and attribute
 
 
-def raw_fields(cls: type[S]) -> type[S]:
+def raw_fields[S: msgspec.Struct](cls: type[S]) -> type[S]:
     """Make the `RAW` fields of a class read from ``extra``. One that is not set reads as None."""
     _SLOTS[cls] = {name: getattr(cls, name) for name in _raw_keys(cls)}
     for name, key in _raw_keys(cls).items():

@@ -5,15 +5,12 @@ Only PersistentVolumeClaims (PVCs) have a class. The other kinds are untyped, so
 """
 
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from kcm_lite.api.core import Node, PersistentVolumeClaim, Pod
 from kcm_lite.api.kinds.lookup import untyped
 from kcm_lite.api.meta import Object, OpenObject, controller_of, replace
 from kcm_lite.api.quantity import Quantity, parse_quantity
-
-_O = TypeVar("_O", bound=Object)
-
 
 PERSISTENT_VOLUME = untyped("v1", "PersistentVolume")
 STORAGE_CLASS = untyped("storage.k8s.io/v1", "StorageClass")
@@ -48,7 +45,7 @@ VOLUME_PROTECTION = "kubernetes.io/pv-protection"
 """The finalizer that blocks deletion of a volume while it is bound."""
 
 
-def with_annotations(obj: _O, changes: Mapping[str, str | None]) -> _O:
+def with_annotations[O: Object](obj: O, changes: Mapping[str, str | None]) -> O:
     """Return a copy with the given annotations set. A value of None removes the annotation."""
     merged = {**obj.metadata.annotations, **changes}
     annotations = {key: value for key, value in merged.items() if value is not None}

@@ -54,9 +54,9 @@ class PodTerms(msgspec.Struct, frozen=True, cache_hash=True):
 
 NO_TERMS = PodTerms((), ())
 
-LabelPairs = tuple[tuple[str, str], ...]
+type LabelPairs = tuple[tuple[str, str], ...]
 
-_WeightedTerms = tuple[tuple[PodTerm, int], ...]
+type _WeightedTerms = tuple[tuple[PodTerm, int], ...]
 """Preferred terms and their weights. Anti-affinity terms have negative weights."""
 
 

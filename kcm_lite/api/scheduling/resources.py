@@ -14,7 +14,7 @@ from kcm_lite.api.core import Container, PodSpec
 from kcm_lite.api.objects.memo import by_identity
 from kcm_lite.api.quantity import Quantity, parse_quantity
 
-Quantities = Mapping[str, Quantity]
+type Quantities = Mapping[str, Quantity]
 
 POD_LEVEL = ("cpu", "memory")
 """The resources, besides huge pages, that can be set at pod level in ``spec.resources``."""

@@ -4,14 +4,12 @@ See: k8s.io/apimachinery ``pkg/util/validation/field``.
 """
 
 from collections.abc import Callable, Iterable
-from typing import Any, TypeVar
+from typing import Any
 
 from kcm_lite.api import golang
 from kcm_lite.api.codec.serial import to_wire
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote, to_json
-
-T = TypeVar("T")
 
 Causes = list[Cause]
 """The field errors that a validation function returns, in upstream's order."""
@@ -69,7 +67,7 @@ def one_of(value: str, allowed: tuple[str, ...], path: str, missing: str = "") -
     return [] if value in allowed else [not_supported(path, value, allowed)]
 
 
-def each(items: Iterable[T], rule: Callable[[T, str], Iterable[Cause]], path: str) -> Causes:
+def each[T](items: Iterable[T], rule: Callable[[T, str], Iterable[Cause]], path: str) -> Causes:
     """Apply a validation rule to each list item and collect the errors."""
     return [cause for i, item in enumerate(items) for cause in rule(item, f"{path}[{i}]")]
 

@@ -5,7 +5,7 @@ See: k8s.io/apimachinery ``pkg/api/validation`` and ``apis/meta/v1/validation``.
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import lru_cache
-from typing import Any, TypeVar
+from typing import Any
 
 from kcm_lite.api.errors import Cause
 from kcm_lite.api.golang import quote
@@ -27,7 +27,6 @@ from kcm_lite.api.validation.content import (
 )
 from kcm_lite.api.validation.field import Causes, each, forbidden, invalid, required, too_long
 
-O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 NameRule = Callable[[str], list[str]]
 
 NEGATIVE = "must be greater than or equal to 0"
@@ -185,14 +184,14 @@ def validate_meta(
     return causes + _validate_known_finalizers(meta) if meta.finalizers else causes
 
 
-def new(
+def new[O: Object](
     check: Callable[[O], Causes], *, namespaced: bool = True, rule: NameRule = is_dns1123_subdomain
 ) -> Callable[[O], Causes]:
     """Return a create validator that checks the metadata and then calls ``check``."""
     return lambda obj: validate_meta(obj.metadata, namespaced=namespaced, rule=rule) + check(obj)
 
 
-def updated(
+def updated[O: Object](
     check: Callable[[O], Causes], *rules: Callable[[O, O], Iterable[Cause]]
 ) -> Callable[[O, O], Causes]:
     """Return an update validator that checks the metadata, then calls ``check`` and ``rules``."""

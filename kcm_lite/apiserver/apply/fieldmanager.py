@@ -79,8 +79,8 @@ class Manager(NamedTuple):
         return f"{quote(self.name)}{part}{using}"
 
 
-Owners = dict[Manager, frozenset[Path]]
-Conflicts = list[tuple[Manager, Path]]
+type Owners = dict[Manager, frozenset[Path]]
+type Conflicts = list[tuple[Manager, Path]]
 
 
 class FieldManager:

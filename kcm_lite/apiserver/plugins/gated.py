@@ -100,7 +100,7 @@ class Drop(NamedTuple):
     releases: ReleaseRange
 
 
-Plan = Mapping[str, "Drop | Plan"]
+type Plan = Mapping[str, "Drop | Plan"]
 """The fields of a type that are dropped, and those that contain dropped fields."""
 
 

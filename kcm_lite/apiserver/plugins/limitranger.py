@@ -23,7 +23,7 @@ from kcm_lite.api.scheduling.resources import (
 ANNOTATION = "kubernetes.io/limit-ranger"
 """The pod annotation that records which defaults were applied."""
 
-Amounts = Mapping[str, str | int | float]
+type Amounts = Mapping[str, str | int | float]
 
 
 def with_defaults(pod: Pod, ranges: Sequence[LimitRange]) -> Pod:

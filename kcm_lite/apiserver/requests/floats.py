@@ -22,8 +22,8 @@ from kcm_lite.api.request import Request
 from kcm_lite.api.scheme import resource_of
 from kcm_lite.api.validation.field import invalid
 
-Steps = tuple[str | int, ...]
-Values = list[tuple[Steps, Any]]
+type Steps = tuple[str | int, ...]
+type Values = list[tuple[Steps, Any]]
 """The values that a request writes, each with the path of its field."""
 
 _GO_INTEGERS = {"int32": "int32", "int64": "int64", "port": "int32"}  # by type in the field table

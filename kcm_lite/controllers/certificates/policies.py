@@ -20,7 +20,7 @@ NOT_NODES = "subject organization is not system:nodes"
 NOT_A_NODE = "subject common name does not begin with system:node:"
 
 Request = x509.CertificateSigningRequest
-Policy = Callable[[Request, Sequence[str]], str]
+type Policy = Callable[[Request, Sequence[str]], str]
 """Maps a request and its usages to the reason why a signer rejects it, or an empty string."""
 
 

@@ -19,7 +19,7 @@ from kcm_lite.util.extras import install_hint
 CSR = untyped("certificates.k8s.io/v1", "CertificateSigningRequest")
 WORKERS = 5
 
-Handle = Callable[[ControlLoop, OpenObject], Awaitable[None]]
+type Handle = Callable[[ControlLoop, OpenObject], Awaitable[None]]
 
 
 def require_cryptography() -> None:

@@ -5,7 +5,7 @@ from ipaddress import IPv4Network, IPv6Network
 from kcm_lite.api.codec.addresses import parse_cidr
 from kcm_lite.client.metrics import Registry, exponential_buckets
 
-Network = IPv4Network | IPv6Network
+type Network = IPv4Network | IPv6Network
 
 EXHAUSTED = (
     "CIDR allocation failed; there are no remaining CIDRs left to allocate in the accepted range"

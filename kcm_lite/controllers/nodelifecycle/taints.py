@@ -23,7 +23,7 @@ from kcm_lite.controllers.nodelifecycle.types import (
 )
 from kcm_lite.reconcile.retry import retry_on_conflict
 
-Taints = tuple[Taint, ...]
+type Taints = tuple[Taint, ...]
 
 OURS = frozenset({UNSCHEDULABLE, *TAINTS_BY_CONDITION.values()})
 """The keys of NoSchedule taints that belong to this controller."""

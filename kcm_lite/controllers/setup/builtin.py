@@ -27,7 +27,7 @@ from kcm_lite.controllers.nodettl import lacks_ttl
 from kcm_lite.reconcile.lazy import LazyBuild, Trigger
 from kcm_lite.reconcile.loop import ControllerContext, Run
 
-Build = Callable[[ControllerContext], Run]
+type Build = Callable[[ControllerContext], Run]
 
 
 @dataclass(frozen=True, slots=True)

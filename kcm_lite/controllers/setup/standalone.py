@@ -2,7 +2,7 @@
 
 import random
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 from kcm_lite.api.kinds.lookup import Kinds
 from kcm_lite.client.clientset import Client
@@ -11,14 +11,12 @@ from kcm_lite.clock import Clock
 from kcm_lite.reconcile.loop import ControllerContext
 from kcm_lite.trace import Trace
 
-T = TypeVar("T")
-
 
 @dataclass(frozen=True, slots=True)
 class _OwnGates:
     gates: object
 
-    def of(self, switches: type[T], /) -> T:
+    def of[T](self, switches: type[T], /) -> T:
         return self.gates if isinstance(self.gates, switches) else switches()
 
 

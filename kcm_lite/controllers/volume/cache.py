@@ -6,33 +6,29 @@ attach a volume to a second node, before the watch delivers the first write.
 See: client-go ``tools/cache/mutation_cache.go``.
 """
 
-from typing import Generic, TypeVar
-
 from kcm_lite.api.meta import Object, object_key
 from kcm_lite.client.cache import IndexFunc
 from kcm_lite.client.informer import Cache
 from kcm_lite.reconcile.retry import is_newer
 
-_O = TypeVar("_O", bound=Object)
 
-
-class MutationCache(Generic[_O]):
+class MutationCache[O: Object]:
     """Overlays an informer cache with the written objects that it has not observed yet."""
 
-    def __init__(self, informer: Cache[_O]) -> None:
+    def __init__(self, informer: Cache[O]) -> None:
         self._indexer = informer.indexer
-        self._written: dict[str, _O] = {}
+        self._written: dict[str, O] = {}
 
-    def record(self, obj: _O) -> _O:
+    def record(self, obj: O) -> O:
         """Remember the API server's response to a write, and return it."""
         self._unobserved()[object_key(obj)] = obj
         return obj
 
-    def get(self, key: str) -> _O | None:
+    def get(self, key: str) -> O | None:
         """Return the newest known state of an object, or None."""
         return self._unobserved().get(key) or self._indexer.get(key)
 
-    def select(self, index: IndexFunc, value: str) -> list[_O]:
+    def select(self, index: IndexFunc, value: str) -> list[O]:
         """Return the objects for which ``index`` returns ``value``, sorted by key."""
         name = f"{index.__module__}.{index.__name__}"
         self._indexer.add_indexer(name, index)
@@ -43,7 +39,7 @@ class MutationCache(Generic[_O]):
                 found[key] = obj
         return [found[key] for key in sorted(found)]
 
-    def _unobserved(self) -> dict[str, _O]:
+    def _unobserved(self) -> dict[str, O]:
         observed = self._indexer.resource_version
         for key, obj in [*self._written.items()]:
             if not is_newer(obj.metadata.resource_version, observed):

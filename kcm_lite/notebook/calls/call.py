@@ -6,7 +6,7 @@ from types import CodeType
 
 from kcm_lite.notebook.calls.names import GoFunction
 
-Site = tuple[CodeType, int]
+type Site = tuple[CodeType, int]
 """One of the functions in a call's ``lines``, and a line number in its file."""
 
 

@@ -13,8 +13,8 @@ from kcm_lite.notebook.calls import names, tree
 from kcm_lite.notebook.calls.call import Call
 from kcm_lite.notebook.calls.sources import Source
 
-Listing = tuple[int, tuple[int, ...]]
-ChildSite = tuple[int, int, int]
+type Listing = tuple[int, tuple[int, ...]]
+type ChildSite = tuple[int, int, int]
 """The indexes of a child's function, of a listing in its caller's path, and of a line in that."""
 
 

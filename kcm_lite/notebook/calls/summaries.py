@@ -8,7 +8,7 @@ import asyncio
 from collections.abc import Callable, Mapping
 from datetime import datetime
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from kcm_lite.api.apps import DeploymentStatus, ReplicaSet, ReplicaSetStatus
 from kcm_lite.api.core import Pod, ReplicationControllerStatus
@@ -26,8 +26,6 @@ UNKNOWN = "?"
 
 REPLICA_QUEUES = ("replicaset", "replicationmanager")
 QUEUES = (*REPLICA_QUEUES, "deployment", "job", "job_orphan_pod")
-
-T = TypeVar("T")
 
 
 class Values:
@@ -348,7 +346,7 @@ def result(function: GoFunction, values: Values, value: object) -> str:
     return _safely(lambda: select(values, value))
 
 
-def _entry(table: Mapping[str, T], function: GoFunction) -> T | None:
+def _entry[T](table: Mapping[str, T], function: GoFunction) -> T | None:
     return table.get(function.full_name) or table.get(function.name)
 
 

@@ -23,7 +23,7 @@ from kcm_lite.notebook.package import uses
 
 POLL_SECONDS = 0.02
 HELD = "A widget's input waits until this cell ends, because its callback could affect the cell.\n"
-Message = dict[str, Any]
+type Message = dict[str, Any]
 
 
 class Cells(Protocol):

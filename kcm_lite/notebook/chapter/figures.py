@@ -14,7 +14,7 @@ from kcm_lite.util.values import plain
 from kcm_lite.viz.explorer import Control, Explorer
 from kcm_lite.viz.show import is_static
 
-Settings = Mapping[str, Any]
+type Settings = Mapping[str, Any]
 
 
 @dataclass(frozen=True)

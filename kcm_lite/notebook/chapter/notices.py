@@ -18,7 +18,7 @@ from contextvars import copy_context
 from kcm_lite.notebook.package.loading import Experiment, Package
 from kcm_lite.notebook.package.patches import Patch, is_simple
 
-Change = Experiment | Patch
+type Change = Experiment | Patch
 
 
 class Notices:

@@ -32,8 +32,8 @@ from kcm_lite.workbook.modules import answer_in, assemble
 from kcm_lite.workbook.page import Page
 from kcm_lite.workbook.workbook import Workbook
 
-Place = Callable[[Cell], str]
-Offer = Callable[[Cell, bool], None]
+type Place = Callable[[Cell], str]
+type Offer = Callable[[Cell, bool], None]
 
 
 class DownloadLink:

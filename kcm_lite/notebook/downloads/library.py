@@ -35,7 +35,7 @@ SUFFIXES = (
 """The modules, and the package data in ``pyproject.toml``."""
 FIELDS = ("Name", "Summary", "License-", "Requires-", "Provides-")
 
-Files = tuple[tuple[str, bytes], ...]
+type Files = tuple[tuple[str, bytes], ...]
 
 
 def build() -> bytes:

@@ -20,8 +20,8 @@ from kcm_lite.workbook.transfer import UNUSED_ANSWERS
 
 LEFT_OUT = "left-out"
 
-Files = dict[str, bytes]
-Warn = Callable[[str], None]
+type Files = dict[str, bytes]
+type Warn = Callable[[str], None]
 
 
 def notebook_files(

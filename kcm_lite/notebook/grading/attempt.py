@@ -1,20 +1,17 @@
 """Run a student's code outside a check, where it can also raise an error or never finish."""
 
 from collections.abc import Callable
-from typing import TypeVar
 
 from kcm_lite.notebook.guard.lines import raising_lines
 from kcm_lite.notebook.guard.watchdog import Endless, release, watchdog
 from kcm_lite.workbook.cells import CellError
-
-T = TypeVar("T")
 
 
 class Failure(Exception):
     """The student's code has failed. The message names the cell, if that is known."""
 
 
-def attempt(function: Callable[[], T]) -> T:
+def attempt[T](function: Callable[[], T]) -> T:
     """Return the result of a function, or raise a `Failure`."""
     try:
         with watchdog():

@@ -21,7 +21,7 @@ def grade_in_process(path: Path, timeout: float) -> Grade:
         result = Path(folder, "grade.json")
         try:
             process = subprocess.run(
-                [sys.executable, "-P", "-m", __spec__.parent, path.absolute(), result],
+                [sys.executable, "-P", "-m", str(__spec__.parent), path.absolute(), result],
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.DEVNULL,
                 stderr=subprocess.DEVNULL,

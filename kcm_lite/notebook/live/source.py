@@ -11,7 +11,7 @@ from types import CodeType
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 Import = ast.Import | ast.ImportFrom
-DottedName = tuple[str, ...]
+type DottedName = tuple[str, ...]
 
 
 @dataclass(frozen=True)

@@ -20,7 +20,7 @@ import builtins
 import copy
 import sys
 from collections.abc import Collection, Iterable, Sequence
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from kcm_lite.notebook.live.kernel import call_of
 
@@ -30,8 +30,6 @@ ATTRIBUTES = {"__main__", "__globals__", "f_globals", "user_ns"}
 HARMLESS = set(dir(builtins)) - {"exec", "eval", "setattr", "delattr"}
 """A call of one of these binds no variable, except through a function that reports it."""
 MAGICS = ("run_line_magic", "run_cell_magic")
-
-_T = TypeVar("_T")
 
 
 class Listener(Protocol):
@@ -70,7 +68,7 @@ def reporting_globals(node: ast.stmt, names: Collection[str]) -> ast.stmt:
     return _Reporter(names, is_dynamic=False).statements([copy.deepcopy(node)])[0]
 
 
-def after_binding(value: _T, names: list[str] | None) -> _T:
+def after_binding[T](value: T, names: list[str] | None) -> T:
     """Apply some names, or all that have changed, and pass on the value of an expression."""
     __tracebackhide__ = True
     if listener:
@@ -81,7 +79,7 @@ def after_binding(value: _T, names: list[str] | None) -> _T:
     return value
 
 
-def after_statement(value: _T) -> _T:
+def after_statement[T](value: T) -> T:
     """Reject the names that have changed without a report, and pass on a value."""
     __tracebackhide__ = True
     if listener:
@@ -89,7 +87,7 @@ def after_statement(value: _T) -> _T:
     return value
 
 
-def warn_of_locals(value: _T, names: list[str]) -> _T:
+def warn_of_locals[T](value: T, names: list[str]) -> T:
     """Say that some constants have no effect, because they are not global, and pass on a value."""
     for name in names:
         if listener:

@@ -5,7 +5,7 @@ from typing import Any
 from kcm_lite.notebook.stories import is_active
 from kcm_lite.sim.manifests.workloads import workload
 
-Json = dict[str, Any]
+type Json = dict[str, Any]
 
 REPLICA_SET = "replicaset/web"
 JOB = "job/batch"

@@ -12,7 +12,7 @@ from kcm_lite.workbook.cells import NOTEBOOKS
 if TYPE_CHECKING:
     from kcm_lite.notebook.rules.story import Start
 
-Play = Callable[["Start"], None]
+type Play = Callable[["Start"], None]
 
 
 @dataclass(frozen=True)

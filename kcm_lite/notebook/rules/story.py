@@ -21,7 +21,7 @@ from kcm_lite.notebook.stories import is_active
 from kcm_lite.sim import Sandbox
 from kcm_lite.trace import ApiWrite
 
-Run = Callable[..., Awaitable[object]]
+type Run = Callable[..., Awaitable[object]]
 
 NO_ELECTION = "--leader-elect=false"
 FAST = NO_ELECTION, "--kube-api-qps=1000", "--kube-api-burst=1000"

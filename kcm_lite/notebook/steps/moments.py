@@ -3,12 +3,12 @@
 from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple
 
-Json = dict[str, Any]
-Objects = dict[tuple[str, str], Json]
+type Json = dict[str, Any]
+type Objects = dict[tuple[str, str], Json]
 """Objects by kind and key."""
-Change = tuple[Json | None, Json | None]
+type Change = tuple[Json | None, Json | None]
 """The old and the new version of an object."""
-Action = Literal[
+type Action = Literal[
     "write", "read", "failure", "event", "enqueue", "expect", "take", "done", "idle",
     "wait", "task", "crash", "start", "error", "cut", "outcome", "silent",
 ]  # fmt: skip

@@ -24,7 +24,7 @@ MAX_MOMENTS, MAX_WORK = 600, 3_000_000
 ROUTINE = ("leases", "events", "nodes")
 """Resources that would fill the story with heartbeats."""
 
-Tracer = Callable[[FrameType, str, Any], "Tracer | None"]
+type Tracer = Callable[[FrameType, str, Any], "Tracer | None"]
 
 
 class Sent(NamedTuple):

@@ -7,7 +7,7 @@ as the plain computation, and leaves unusual cases to it.
 
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import msgspec
 
@@ -22,10 +22,6 @@ from kcm_lite.reconcile.podutil import POD_CONTROLLER_INDEX, pod_controller_inde
 from kcm_lite.reconcile.refmanager import Claim, classify
 from kcm_lite.reconcile.trackers.mirrors import is_as_tested
 from kcm_lite.util import edits
-
-T = TypeVar("T", bound=Object)
-S = TypeVar("S", bound=msgspec.Struct)
-V = TypeVar("V")
 
 MIN_TRACKED = 20
 """The number of pods or nodes below which the plain computation is about as fast."""
@@ -47,7 +43,7 @@ def should_track_selector(tracker: str, pods: Indexer[Pod], namespace: str, labe
     return should_track(tracker, count_candidates(pods, namespace, labels))
 
 
-class Projection(Generic[T, V]):
+class Projection[T: Object, V]:
     """A value for each object in a feed, recomputed only when the object changes.
 
     Args:
@@ -83,7 +79,7 @@ class Projection(Generic[T, V]):
         return removed, [*added.values()]
 
 
-class SortedValues(Generic[V]):
+class SortedValues[V]:
     """Values in the order of their keys, which must be unique."""
 
     __slots__ = ("_snapshot", "keys", "values")
@@ -120,7 +116,7 @@ class SortedValues(Generic[V]):
         return self._snapshot
 
 
-class SortedGroups(dict[Any, SortedValues[V]]):
+class SortedGroups[V](dict[Any, SortedValues[V]]):
     """Sorted values by group. No group is empty."""
 
     def add(self, group: Any, key: Any, value: V) -> None:
@@ -150,6 +146,6 @@ def adoptable_pods(pods: Indexer[Pod], owner: Object, selector: Selector) -> Pro
     )
 
 
-def with_counts(status: S, each: S, times: int, fields: Iterable[str]) -> S:
+def with_counts[S: msgspec.Struct](status: S, each: S, times: int, fields: Iterable[str]) -> S:
     """Add the counts of ``times`` similar pods to a status, given the status of one of them."""
     return replace(status, **{f: getattr(status, f) + times * getattr(each, f) for f in fields})

@@ -15,7 +15,7 @@ from kcm_lite.api.codec.protobuf import encode_field
 from kcm_lite.api.custom.openapi import METADATA_DESCRIPTIONS, in_version_two, published
 from kcm_lite.api.kinds.catalog import CURRENT_RELEASE, LATEST, APIResource
 
-Schema = dict[str, Any]
+type Schema = dict[str, Any]
 
 INFO = {"title": "Kubernetes", "version": f"v{LATEST}.2"}
 

@@ -38,7 +38,7 @@ _STORAGE_WRITE = 0.01
 A real server writes to etcd in between, which lets a controller see that the pod is terminating.
 """
 
-Show = Callable[[WatchEvent], bytes | Awaitable[bytes]]
+type Show = Callable[[WatchEvent], bytes | Awaitable[bytes]]
 """Encodes an event, which may have to wait for a conversion webhook."""
 
 

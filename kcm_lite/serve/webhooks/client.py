@@ -22,7 +22,7 @@ from kcm_lite.api.golang import quote
 if TYPE_CHECKING:  # a real-time cluster must be importable without the serve extra
     import aiohttp
 
-Services = Mapping[str, int]
+type Services = Mapping[str, int]
 """The local ports of Services, by ``namespace/name``."""
 
 LOCALHOST = "127.0.0.1"

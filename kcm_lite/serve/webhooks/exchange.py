@@ -9,7 +9,7 @@ import json
 import time
 from collections.abc import Callable, Coroutine, Hashable, Mapping, Sequence
 from functools import partial
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 from uuid import uuid4
 
 import msgspec
@@ -18,8 +18,6 @@ from kcm_lite.api.errors import Cause, InternalError, ServerTimeout
 from kcm_lite.api.golang import quote
 from kcm_lite.api.meta import Object
 from kcm_lite.serve.webhooks.client import CallError, Endpoint, WebhookClient
-
-T = TypeVar("T", bound="Response")
 
 REQUEST_TIMEOUT = 60.0
 """Real seconds after which a request, such as one whose object keeps changing, is abandoned."""
@@ -64,7 +62,7 @@ class Response(msgspec.Struct, rename="camel"):
     uid: str | None = None
 
 
-class _Review(msgspec.Struct, Generic[T], rename="camel"):
+class _Review[T: Response](msgspec.Struct, rename="camel"):
     api_version: str | None = None
     kind: str | None = None
     response: T | None = None
@@ -85,7 +83,7 @@ class Exchange:
                 raise ServerTimeout("Timeout: request did not complete within requested timeout")
             raise Suspended(partial(self._send, missing))
 
-    def response(self, call: Call, kind: type[T]) -> T:
+    def response[T: Response](self, call: Call, kind: type[T]) -> T:
         """Return the response to a call, or suspend the request.
 
         Raises:

@@ -31,8 +31,8 @@ from kcm_lite.trace import Note, Refusal
 FIRST_KINDS = ("Namespace", DEFINITIONS.kind)
 """The kinds that other objects depend on, in the order in which they are applied."""
 
-Item = tuple[Loaded, Document]
-Put = Callable[[Engine, Loaded, Mapping[str, Any]], Object | None]
+type Item = tuple[Loaded, Document]
+type Put = Callable[[Engine, Loaded, Mapping[str, Any]], Object | None]
 """Writes an object, given its manifest."""
 
 UPGRADE = "--apply"  # the ``where`` of the release, the step and the rejections of an upgrade
@@ -122,7 +122,7 @@ class AppliedRelease(NamedTuple):
     results: list[Result]
 
 
-Files = tuple[list[Document], list[Skipped]]
+type Files = tuple[list[Document], list[Skipped]]
 """The result of `read_files`."""
 
 

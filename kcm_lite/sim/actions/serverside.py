@@ -13,7 +13,7 @@ from kcm_lite.sim.apply import configuration
 from kcm_lite.sim.engine.engine import Engine
 from kcm_lite.sim.manifests.reading import Loaded
 
-Manifest = Mapping[str, Any]
+type Manifest = Mapping[str, Any]
 
 
 def apply_on_server(

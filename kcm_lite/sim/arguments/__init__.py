@@ -19,7 +19,7 @@ from kcm_lite.sim.nodes.profile import Exit, Match, Override, Profile
 from kcm_lite.sim.nodes.shape import NodeShape, check_shape
 from kcm_lite.util.escaping import escape_lines
 
-Duration = float | str | timedelta
+type Duration = float | str | timedelta
 
 
 def checked(check: Check, value: object, argument: str) -> Any:

@@ -3,12 +3,11 @@
 from collections.abc import Callable
 from functools import wraps
 from inspect import Parameter, signature
-from typing import Any, ParamSpec
+from typing import Any
 
 from kcm_lite.sim.input.check import nearest
 from kcm_lite.util.spelling import closest
 
-_P = ParamSpec("_P")
 _SYNONYMS = {"lag": "latency", "version": "release", "count": "nodes"}
 
 _NO_CONTAINERS = "there is no such call, because pods run no containers; try cluster.explain(ref)"
@@ -38,12 +37,12 @@ REMEDIES = {
 }
 
 
-def suggests_arguments(init: Callable[_P, None]) -> Callable[_P, None]:
+def suggests_arguments[**P](init: Callable[P, None]) -> Callable[P, None]:
     """Make a constructor's error about an unknown argument name the nearest one."""
     accepted = signature(init).parameters
 
     @wraps(init)
-    def checked_init(*args: _P.args, **kwargs: _P.kwargs) -> None:
+    def checked_init(*args: P.args, **kwargs: P.kwargs) -> None:
         for name in kwargs:
             if name not in accepted:
                 raise TypeError(_unknown_argument(type(args[0]), name))

@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 from functools import wraps
 from inspect import signature
 from numbers import Real
-from typing import Any, NamedTuple, ParamSpec
+from typing import Any, NamedTuple
 
 from kcm_lite.api.validation.content import is_dns1123_label
 from kcm_lite.controllers.context import Gates
@@ -13,8 +13,6 @@ from kcm_lite.manager.featuregates import FeatureGates, parse_version
 from kcm_lite.sim.arguments import seconds_of
 from kcm_lite.sim.input.check import BadInput, Problem, integer
 from kcm_lite.sim.input.durations import LONGEST_SPAN, TOO_LONG
-
-_P = ParamSpec("_P")
 
 MAX_NODES = 50_000
 """Ten times as many as Kubernetes supports."""
@@ -95,12 +93,12 @@ _RULES = {
 """``seed`` can be anything, and the parsers of ``profile`` and ``node`` explain their errors."""
 
 
-def checks_arguments(init: Callable[_P, None]) -> Callable[_P, None]:
+def checks_arguments[**P](init: Callable[P, None]) -> Callable[P, None]:
     """Make a constructor raise a `BadInput` that names each wrong argument."""
     names = list(signature(init).parameters)
 
     @wraps(init)
-    def checking(*args: _P.args, **kwargs: _P.kwargs) -> None:
+    def checking(*args: P.args, **kwargs: P.kwargs) -> None:
         given = dict(zip(names, args, strict=False)) | kwargs
         problems = [
             Problem(name, f"got {value!r:.200}, want {_RULES[name].want}")

@@ -10,7 +10,7 @@ state.
 import math
 from collections import Counter
 from collections.abc import Callable, Iterator
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from kcm_lite.api.apps import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from kcm_lite.api.autoscaling import HorizontalPodAutoscaler
@@ -64,8 +64,6 @@ from kcm_lite.controllers.ttlafterfinished import needs_cleanup
 from kcm_lite.reconcile.podutil import is_pod_active, is_pod_terminal
 from kcm_lite.sim.checks.state import LAG, ClusterState, Rule, apply_write, is_ready
 from kcm_lite.trace import ApiWrite, Trace
-
-O = TypeVar("O", bound=Object)  # noqa: E741 - an object
 
 KIND_OF = {
     REPLICA_SET.agent: "ReplicaSet",
@@ -123,15 +121,15 @@ def _rule(name: str, description: str) -> Callable[[Rule], Rule]:
     return register
 
 
-def _objects(state: ClusterState, kind: type[O]) -> Iterator[O]:
+def _objects[O: Object](state: ClusterState, kind: type[O]) -> Iterator[O]:
     return (obj for obj in state.objects.values() if isinstance(obj, kind))
 
 
-def _find(state: ClusterState, kind: type[O], key: str) -> O | None:
+def _find[O: Object](state: ClusterState, kind: type[O], key: str) -> O | None:
     return next((obj for obj in _objects(state, kind) if object_key(obj) == key), None)
 
 
-def _owned(state: ClusterState, kind: type[O], owner: Object) -> list[O]:
+def _owned[O: Object](state: ClusterState, kind: type[O], owner: Object) -> list[O]:
     return [obj for obj in _objects(state, kind) if state.owner(obj) is owner]
 
 
@@ -390,7 +388,9 @@ def _check_default_account(state: ClusterState, w: ApiWrite) -> Iterator[tuple[O
 # ---- StatefulSets and DaemonSets
 
 
-def _created(state: ClusterState, w: ApiWrite, agent: str, kind: type[O]) -> tuple[Pod, O] | None:
+def _created[O: Object](
+    state: ClusterState, w: ApiWrite, agent: str, kind: type[O]
+) -> tuple[Pod, O] | None:
     """Return a newly created pod and its owner, unless the owner's spec has just changed."""
     if w.agent != agent or w.old is not None or not isinstance(w.new, Pod):
         return None

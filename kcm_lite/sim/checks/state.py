@@ -77,7 +77,7 @@ class ClusterState(msgspec.Struct):
         return len(self.pods.get(uid, ()))
 
 
-Rule = Callable[[ClusterState, ApiWrite], Iterator[tuple[Object, str]]]
+type Rule = Callable[[ClusterState, ApiWrite], Iterator[tuple[Object, str]]]
 """An invariant check, which yields an (object, message) pair for each violation in a write."""
 
 

@@ -14,7 +14,7 @@ import random
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
 from functools import partial
-from typing import TYPE_CHECKING, Any, Self, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Self, cast
 
 from kcm_lite.api.codec.serial import decode, encode
 from kcm_lite.api.core import Namespace, Node, Pod, ResourceQuota
@@ -88,8 +88,7 @@ from kcm_lite.util.values import plain_arguments
 if TYPE_CHECKING:
     from kcm_lite.sim.manifests.sources import Item
 
-_Send = Callable[[APIServer, Object, Mapping[str, Any] | None], Object]
-T = TypeVar("T", bound=Object)
+type _Send = Callable[[APIServer, Object, Mapping[str, Any] | None], Object]
 
 CLUSTER = "cluster"
 """The user agent that creates the cluster's initial objects."""
@@ -400,7 +399,7 @@ class Engine:
         return count_now(self.server, stored) if isinstance(stored, ResourceQuota) else stored
 
     @plain_arguments
-    def create(self, obj: T) -> T:
+    def create[T: Object](self, obj: T) -> T:
         """Create an object."""
         obj = obj if isinstance(obj, Inert) else in_namespace(obj, self.namespace)
         return cast(T, self._write(obj, None, lambda server, new, _: server.create(new)))
@@ -511,7 +510,7 @@ class Engine:
         with namespace_hint(self.server, resource, where, name):
             return self.server.get(resource.type, where, name)
 
-    def objects(self, kind: type[T], *, namespace: str | None = None) -> tuple[T, ...]:
+    def objects[T: Object](self, kind: type[T], *, namespace: str | None = None) -> tuple[T, ...]:
         """Return all objects of a type in a namespace.
 
         If you omit the namespace, the cluster's default namespace is used. Pass an empty string to

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from functools import partial
 from random import Random
-from typing import Any, TypeVar
+from typing import Any
 
 from kcm_lite.api.errors import InternalError, ServerTimeout, TooManyRequests
 from kcm_lite.api.kinds.lookup import Kinds
@@ -27,13 +27,12 @@ from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.manifests.kinds import CustomKind
 from kcm_lite.trace import Note
 
-T = TypeVar("T")
 SOURCE = "fault"
 CHANGING = frozenset({"update", "patch", "delete"})
 HTTP = {"create": "post", "update": "put", "deletecollection": "delete"}
 HTTP_TIMEOUT = "Timeout: request did not complete within the allotted timeout"
-Undo = Callable[[], None]
-End = float | None
+type Undo = Callable[[], None]
+type End = float | None
 """The time at which a fault ends, or None if it never does."""
 
 
@@ -172,7 +171,7 @@ def chance(rate: float, rng: Random) -> bool:
     return rate == 1 or rng.random() < rate
 
 
-def add_rule(rules: list[T], rule: T) -> Undo:
+def add_rule[T](rules: list[T], rule: T) -> Undo:
     """Add a rule, and return a function that removes it."""
     rules.append(rule)
     return lambda: rules.remove(rule)

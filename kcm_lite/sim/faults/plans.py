@@ -15,7 +15,7 @@ from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.manifests.kinds import CustomKind, Unknown, resource_named
 from kcm_lite.util.values import plain
 
-Plan = Fault | Mapping[str, Any] | Iterable[Fault | Mapping[str, Any]]
+type Plan = Fault | Mapping[str, Any] | Iterable[Fault | Mapping[str, Any]]
 
 STARTUP_PLAN = "_KCM_LITE_FAULTS"
 """The environment variable in which the pytest plugin passes a plan to ``kcm-lite serve``."""

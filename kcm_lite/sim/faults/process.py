@@ -7,7 +7,7 @@ state.
 import asyncio
 from collections.abc import Callable, Collection, Coroutine
 from datetime import datetime, timedelta
-from typing import Any, TypeVar
+from typing import Any
 
 from kcm_lite.api.errors import StatusError
 from kcm_lite.api.meta import Object
@@ -16,8 +16,6 @@ from kcm_lite.client.transport import Transport, Watch
 from kcm_lite.clock import Clock
 from kcm_lite.sim.faults.wire import FaultyWire
 from kcm_lite.trace import Note, Record, Trace
-
-T = TypeVar("T")
 
 
 class Process:
@@ -136,7 +134,7 @@ class ProcessClock:
         if self.process.frozen:
             await self.process.wait_while_frozen()
 
-    def spawn(self, coro: Coroutine[Any, Any, T], *, name: str) -> asyncio.Task[T]:
+    def spawn[T](self, coro: Coroutine[Any, Any, T], *, name: str) -> asyncio.Task[T]:
         """Start a task that is cancelled when the process is killed."""
         task = self.base.spawn(coro, name=f"{self.process.name}: {name}")
         self.process.tasks[task] = None
@@ -229,7 +227,7 @@ class ProcessWatch:
 
 NAME = "kube-controller-manager"
 
-Build = Callable[[Process, Trace, int], None]
+type Build = Callable[[Process, Trace, int], None]
 """Builds and starts the controllers in a process. The integer counts earlier processes."""
 
 

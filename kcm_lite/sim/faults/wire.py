@@ -47,14 +47,14 @@ class Fate:
     after: float | None = None
 
 
-CallRule = Callable[[Request], Fate | None]
-CallTime = Callable[[Request], float | None]
-WatchTime = Callable[[type[Object]], float]
+type CallRule = Callable[[Request], Fate | None]
+type CallTime = Callable[[Request], float | None]
+type WatchTime = Callable[[type[Object]], float]
 """Returns the extra delay of watch events, in seconds. The longest delay of all rules applies."""
 
-WatchRule = Callable[[type[Object]], bool]
-Answer = Callable[[Request], Any]
-Runner = Callable[[Request, Future[Any], Answer, Callable[[Answer], None]], None]
+type WatchRule = Callable[[type[Object]], bool]
+type Answer = Callable[[Request], Any]
+type Runner = Callable[[Request, Future[Any], Answer, Callable[[Answer], None]], None]
 """Takes a request, its reply, its handler, and a function that runs a handler and responds."""
 
 

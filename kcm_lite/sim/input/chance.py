@@ -33,7 +33,7 @@ class LogNormal(Struct, frozen=True):
     p99: float
 
 
-Times = float | Range | Exponential | LogNormal
+type Times = float | Range | Exponential | LogNormal
 """A constant duration in seconds, or a distribution of durations."""
 
 

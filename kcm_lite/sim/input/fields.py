@@ -11,7 +11,7 @@ from kcm_lite.sim.input.check import Problem, show
 COMPARISONS = ("equals", "notEquals", "atLeast", "atMost", "contains", "matches")
 
 STEP = re.compile(r"\.?([A-Za-z_][\w-]*)|\[(\d+)\]|\[([\w-]+)=([^\]]*)\]|\['([^']+)'\]")
-Step = str | int | tuple[str, str]
+type Step = str | int | tuple[str, str]
 """A path segment: a mapping key, a list index, or a (key, value) pair that selects a list item."""
 
 

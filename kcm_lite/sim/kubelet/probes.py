@@ -17,7 +17,7 @@ PERIOD = 10  # the default periodSeconds
 PROBE_HANDLERS = ("exec", "grpc", "httpGet", "tcpSocket")
 PROBES = ("startup", "liveness", "readiness")
 
-Probe = Mapping[str, Any]
+type Probe = Mapping[str, Any]
 
 
 def probe_of(container: Container, kind: str) -> Probe | None:

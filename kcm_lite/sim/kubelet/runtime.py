@@ -118,7 +118,7 @@ def terminated(code: int, started: datetime | None, finished: datetime) -> Conta
     )
 
 
-Step = Callable[["PodRuntime", "ContainerRun"], None]
+type Step = Callable[["PodRuntime", "ContainerRun"], None]
 
 
 @dataclass(slots=True, eq=False)

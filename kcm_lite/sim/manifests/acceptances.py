@@ -19,7 +19,7 @@ DEFAULT_FILE = ".kcm-lite-accept.yaml"
 DAMAGE = ("next-pod", "reference", "data-loss", "eviction", "replicas", "autoscaler")
 """The findings of the check ``damage``. The other checks have one finding each, of their name."""
 
-Ref = tuple[str, str, str]  # kind, namespace, name
+type Ref = tuple[str, str, str]  # kind, namespace, name
 
 
 class Acceptance(NamedTuple):

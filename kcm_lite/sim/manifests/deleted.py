@@ -1,17 +1,17 @@
 """Skip the workloads of a dump that were being deleted, because they must not get new pods."""
 
 from collections.abc import Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from kcm_lite.api.validation.meta import ORPHAN
 from kcm_lite.sim.manifests.exported import metadata_of, owners_of
 from kcm_lite.sim.manifests.reading import Loaded
 from kcm_lite.sim.manifests.workloadkinds import WORKLOADS
 
-_Entry = TypeVar("_Entry", bound=tuple[Any, ...])
 
-
-def without_deleted(entries: Sequence[_Entry]) -> tuple[list[_Entry], list[str]]:
+def without_deleted[Entry: tuple[Any, ...]](
+    entries: Sequence[Entry],
+) -> tuple[list[Entry], list[str]]:
     """Remove those workloads and their dependents, and return a note for each workload.
 
     Args:

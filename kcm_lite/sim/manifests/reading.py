@@ -5,7 +5,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import cache
 from random import Random
-from typing import Any, NamedTuple, TypeVar, cast
+from typing import Any, NamedTuple, cast
 
 from kcm_lite.api.batch import CONTROLLER_UID, JOB_NAME, LEGACY_CONTROLLER_UID, LEGACY_JOB_NAME, Job
 from kcm_lite.api.codec.serial import DecodeError, decode
@@ -33,8 +33,6 @@ from kcm_lite.sim.input.gates import value_hint
 from kcm_lite.sim.manifests.rejections import described, refused, with_remedy, wrong_fields
 from kcm_lite.sim.manifests.unserved import is_misspelled_group, misspelled_group_error
 
-T = TypeVar("T", bound=Object)
-
 LIVE_UID = "$UID"  # or $UID/namespace for an owner in another namespace
 """A placeholder in an owner reference that is replaced with the named owner's UID."""
 
@@ -55,8 +53,8 @@ class Inert(NamedTuple):
         return f"{self.kind}/{self.name}"
 
 
-Loaded = Object | Inert
-Key = tuple[str, str, str, str]  # apiVersion, kind, namespace, name
+type Loaded = Object | Inert
+type Key = tuple[str, str, str, str]  # apiVersion, kind, namespace, name
 
 SCENARIO_VERSION = 2
 """The latest version of the scenario format."""
@@ -154,7 +152,7 @@ def after_their_crds(objects: Sequence[Loaded]) -> list[int]:
     return sorted(range(len(objects)), key=positions.__getitem__)
 
 
-def in_namespace(obj: T, namespace: str) -> T:
+def in_namespace[T: Object](obj: T, namespace: str) -> T:
     """Default an object's namespace, or clear it if the kind is cluster-scoped."""
     where = (obj.metadata.namespace or namespace) if resource_of(obj).namespaced else ""
     if where == obj.metadata.namespace:
@@ -256,7 +254,7 @@ def check_manifest(
 GENERATED = (CONTROLLER_UID, LEGACY_CONTROLLER_UID, JOB_NAME, LEGACY_JOB_NAME)
 
 
-def without_generated(obj: T) -> T:
+def without_generated[T: Object](obj: T) -> T:
     """Remove the server-generated selector and labels from an exported Job."""
     if not isinstance(obj, Job) or obj.spec.manual_selector or obj.spec.selector is None:
         return obj
@@ -321,7 +319,7 @@ def join(where: str, field: str) -> str:
     return f"{where}.{field}" if where and field else where or field
 
 
-def live_owners(obj: T, server: APIServer) -> T:
+def live_owners[T: Object](obj: T, server: APIServer) -> T:
     """Return the object with ``$UID`` in its owner references replaced by the owners' uids.
 
     Raises:

@@ -209,7 +209,7 @@ def _points(limits: list[tuple[float, int, int, int]], totals: list[Counts]) -> 
     return out
 
 
-Sizes = dict[str, int]
+type Sizes = dict[str, int]
 """The desired replicas of each ReplicaSet, by name, oldest first."""
 
 

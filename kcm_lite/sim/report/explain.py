@@ -92,7 +92,7 @@ BEHIND = re.compile(r"read version: (\d+) is not as new as written version: (\d+
 _MOST_PRINTED = 500
 _SHORTENED = 40
 
-Reasons = Iterator[tuple[float, str]]
+type Reasons = Iterator[tuple[float, str]]
 
 
 @dataclass(frozen=True)

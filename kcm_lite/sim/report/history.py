@@ -2,13 +2,10 @@
 
 from collections.abc import Callable, Iterable, Iterator
 from functools import cache, partial
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from kcm_lite.api.meta import Object, controller_of
 from kcm_lite.trace import ApiWrite, GroupKey, Note, Trace
-
-T = TypeVar("T")
-K = TypeVar("K")
 
 
 def accepted_writes(trace: Trace, **equal: Any) -> Iterator[tuple[ApiWrite, Object]]:
@@ -28,7 +25,7 @@ def _key_for(kind: type) -> GroupKey:
     return partial(_has_data_of, kind)  # a lambda would keep users from pickling the trace
 
 
-def noted(trace: Trace, kind: type[T]) -> list[T]:
+def noted[T](trace: Trace, kind: type[T]) -> list[T]:
     """Return the distinct values of a type that the notes carry as their data."""
     notes = trace._grouped(Note, _key_for(cast(type, kind))).get(True, ())
     values = (note.data for note in notes)
@@ -46,7 +43,7 @@ def is_owned_by(obj: Object, kind: type[Object]) -> bool:
     return (ref := controller_of(obj)) is not None and ref.kind == kind.KIND
 
 
-def grouped(items: Iterable[T], key: Callable[[T], K]) -> dict[K, list[T]]:
+def grouped[T, K](items: Iterable[T], key: Callable[[T], K]) -> dict[K, list[T]]:
     """Group items by a key, keeping their order."""
     groups: dict[K, list[T]] = {}
     for item in items:

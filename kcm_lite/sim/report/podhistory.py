@@ -27,7 +27,7 @@ from kcm_lite.trace import ApiWrite, Trace
 FRACTION = START.microsecond / 1e6  # fractional second of the wall clock at t=0
 
 
-Counts = tuple[float, int, int, int]
+type Counts = tuple[float, int, int, int]
 """A time, and the active, terminating and available pods, either as totals or as changes."""
 
 

@@ -8,7 +8,7 @@ from kcm_lite.api.meta import Object
 from kcm_lite.api.scheme import Resource
 from kcm_lite.util.escaping import escape
 
-Row = tuple[str, ...]
+type Row = tuple[str, ...]
 
 
 @dataclass(frozen=True)

@@ -36,7 +36,7 @@ from kcm_lite.sim.sandbox.programs import Program, Programs
 from kcm_lite.util.offline import go_offline
 from kcm_lite.util.values import plain_arguments
 
-Json = dict[str, Any]
+type Json = dict[str, Any]
 VERBS = {"GET": "get", "POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
 _LAG = 0.002
 _LOGGER = logging.getLogger("controller-manager")

@@ -22,7 +22,7 @@ from kcm_lite.client.transport import Transport
 from kcm_lite.sim.sandbox.journal import Journal
 from kcm_lite.sim.sandbox.requestbody import JsonBody, as_received, as_sent
 
-Json = dict[str, Any]
+type Json = dict[str, Any]
 
 _SELECTORS = {"labelSelector", "fieldSelector", "shardSelector"}
 _PAGES = {"limit", "continue", "resourceVersion", "resourceVersionMatch", "timeoutSeconds"}

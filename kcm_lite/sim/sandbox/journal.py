@@ -24,7 +24,7 @@ from kcm_lite.apiserver.requests.strategies import kind_strategy
 from kcm_lite.sim.engine.fieldowners import manager_name
 from kcm_lite.trace import ApiWrite, Trace
 
-Entries = tuple[Any, ...]
+type Entries = tuple[Any, ...]
 
 
 class UnstoredGrant(NamedTuple):

@@ -44,8 +44,8 @@ from kcm_lite.sim.nodes.machines import node_object, report_node
 from kcm_lite.sim.nodes.profile import snake
 from kcm_lite.sim.nodes.shape import NodeShape, amounts
 
-Args = Mapping[str, Any]
-Do = Callable[[Cluster, Args], object]
+type Args = Mapping[str, Any]
+type Do = Callable[[Cluster, Args], object]
 
 
 @dataclass(frozen=True)

@@ -32,7 +32,7 @@ OTHERS = ("user", "kubelet", "scheduler", "kube-apiserver", "cluster", "resource
 ASIDE = frozenset(BY_TYPE[kind].name for kind in UNCOUNTED)
 """Resources with routine background writes, which ``writes`` excludes by default."""
 Key = tuple[str, str, str]  # kind, namespace, name
-Filter = Callable[[Any], bool]
+type Filter = Callable[[Any], bool]
 
 
 def controller_agents() -> dict[str, str]:

@@ -8,7 +8,6 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from functools import partial
-from typing import TypeVar
 
 from kcm_lite.api.core import Namespace, Pod
 from kcm_lite.api.objects.storage import claims_of
@@ -20,8 +19,7 @@ from kcm_lite.client.labelindex import required_labels
 from kcm_lite.sim.nodes.machines import Machines
 from kcm_lite.sim.scheduler.podinfo import NodeUsage, PodInfo, demands_of
 
-K = TypeVar("K")
-Label = tuple[str, str]
+type Label = tuple[str, str]
 
 MAX_TALLIES = 1000
 """The limit on cached counts. With more distinct selectors than this, recounting is cheaper."""
@@ -359,7 +357,9 @@ class Occupancy:
         for weighted in (*required, *preferred_terms(pod)):
             self._count_term(self._weighted, weighted, weighted[0].topology_key, node, by)
 
-    def _count_term(self, tallies: dict[K, Tally], key: K, label: str, node: str, by: int) -> None:
+    def _count_term[K](
+        self, tallies: dict[K, Tally], key: K, label: str, node: str, by: int
+    ) -> None:
         if node not in self.domains(label):
             return
         if key not in tallies:

@@ -39,7 +39,7 @@ TOPOLOGY_LABELS = {
 }
 """The labels that tie a volume to a zone or region, and the current name of each."""
 
-Nodes = frozenset[str] | None
+type Nodes = frozenset[str] | None
 """A set of node names, or None for all nodes."""
 
 
@@ -254,7 +254,7 @@ class VolumeRules:
 
 
 ANY_NODE = ""
-Offers = dict[str, list[OpenObject]]
+type Offers = dict[str, list[OpenObject]]
 """The volumes that suit a PVC, by the name of a node that can access them, or by `ANY_NODE`."""
 
 

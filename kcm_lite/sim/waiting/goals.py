@@ -27,7 +27,7 @@ from kcm_lite.sim.report.status import CONDITIONS, has_finished, is_observed, re
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.waiting.counters import Status
 
-Condition = str | Callable[[dict[str, Any]], Any] | None
+type Condition = str | Callable[[dict[str, Any]], Any] | None
 
 HEALTHY = ("available", "complete", "ready", "succeeded")
 JOB_PROGRESS = {"status", "active", "succeeded", "failed"}

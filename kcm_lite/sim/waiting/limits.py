@@ -21,7 +21,7 @@ DAY = 86400.0
 ROUNDS = 10
 """Multiplier for pod durations in the time limit, to allow for sequential pods and retries."""
 
-Span = float | Range
+type Span = float | Range
 
 
 def time_limit(objects: Sequence[Object], spans: Iterable[Span | None], at: float = 0.0) -> float:

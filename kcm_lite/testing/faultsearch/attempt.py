@@ -15,7 +15,7 @@ from kcm_lite.testing.faultsearch.generated import step_name
 from kcm_lite.testing.faultsearch.states import Snapshots
 from kcm_lite.testing.faultsearch.workload import NeedsWebhook, Player, RunFailed, Step, left_out
 
-Compare = Callable[[Player, Snapshots], list[Difference]]
+type Compare = Callable[[Player, Snapshots], list[Difference]]
 
 _SHOWN_LINES, _SHOWN_PER_OBJECT, _SHOWN_COLUMNS = 8, 4, 300
 _GO_STACK_FRAME = re.compile(r"^.*\n\t.*\.(go|s):\d+.*\n", re.MULTILINE)

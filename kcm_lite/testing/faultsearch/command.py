@@ -27,7 +27,7 @@ from kcm_lite.util.extras import install_hint
 from kcm_lite.util.progress import ProgressLine
 from kcm_lite.util.values import plain_arguments
 
-Operator = Sequence[str | Path] | str | Callable[..., Awaitable[object]]
+type Operator = Sequence[str | Path] | str | Callable[..., Awaitable[object]]
 
 _LOG_INTERVAL = 30.0
 """Seconds between progress lines if standard error is not a terminal."""

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from kcm_lite.api.codec.secretvalues import redact
 from kcm_lite.testing.faultsearch.generated import GENERATED
 
-Objects = Sequence[tuple[str, Mapping[str, str]]]
+type Objects = Sequence[tuple[str, Mapping[str, str]]]
 """The label and the fields of each object."""
 
 _MISSING, _EXTRA = "is missing", "is extra"

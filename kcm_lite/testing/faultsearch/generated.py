@@ -41,7 +41,7 @@ class Place(NamedTuple):
     path: str
 
 
-Values = Mapping[Place, Sequence[str]]
+type Values = Mapping[Place, Sequence[str]]
 
 
 class _Part(NamedTuple):

@@ -9,7 +9,7 @@ from kcm_lite.testing.faultsearch.faults import Fault
 from kcm_lite.testing.faultsearch.generated import step_name
 from kcm_lite.testing.faultsearch.search import Outcome, Search
 
-Outcomes = Mapping[Fault, Outcome]
+type Outcomes = Mapping[Fault, Outcome]
 
 _WATCH_FAULTS = {"drop": "dropped", "expire": "expired", "lag": "lagging", "stale": "stale"}
 _NEVER_COMPARED = """\

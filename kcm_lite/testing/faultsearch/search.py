@@ -36,7 +36,7 @@ from kcm_lite.testing.faultsearch.workload import (
     longest_fault,
 )
 
-Map = Callable[[Callable[[int], Any], Iterable[int]], Iterable[Any]]
+type Map = Callable[[Callable[[int], Any], Iterable[int]], Iterable[Any]]
 """`map`, or an equivalent that makes the calls concurrently."""
 
 _ATTEMPTS = 3

@@ -40,7 +40,7 @@ class Snapshot(NamedTuple):
     deleted: Mapping[str, int]
 
 
-Snapshots = Mapping[int, Snapshot]
+type Snapshots = Mapping[int, Snapshot]
 """A run's snapshots by step. A step that ends while a cache is still stale has none."""
 
 
@@ -61,7 +61,7 @@ class _Field(NamedTuple):
     group: str
 
 
-State = list[tuple[str, list[_Field]]]
+type State = list[tuple[str, list[_Field]]]
 """The label and the fields of each object. Objects with generated names can share a label."""
 
 

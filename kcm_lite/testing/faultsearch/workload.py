@@ -21,7 +21,7 @@ from kcm_lite.testing.faultsearch.runs import Run
 from kcm_lite.testing.faultsearch.states import SETUP, Snapshot, Snapshots
 from kcm_lite.trace import ApiWrite
 
-Step = str | Path | Manifest | Sequence[Manifest] | Callable[[Cluster], object]
+type Step = str | Path | Manifest | Sequence[Manifest] | Callable[[Cluster], object]
 
 _MAX_RESTARTS = 3
 

@@ -8,7 +8,7 @@ from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec
 from types import ModuleType
 
-_Callback = Callable[[ModuleType], None]
+type _Callback = Callable[[ModuleType], None]
 
 
 @contextmanager

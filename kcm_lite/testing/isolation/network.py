@@ -12,10 +12,10 @@ from urllib.parse import urlsplit
 
 from kcm_lite.testing.server.process import served_ports
 
-Check = Callable[[str, int], None]
+type Check = Callable[[str, int], None]
 """Raises an error if a client must not reach a host and port: no OSError, which it would retry."""
 
-_Address = tuple[str, int]
+type _Address = tuple[str, int]
 _VARIABLES = (
     "KUBECONFIG",
     "KUBERNETES_MASTER",

@@ -15,7 +15,7 @@ from kcm_lite.sim.report.history import accepted_writes, owner_uid
 from kcm_lite.trace import ApiWrite
 from kcm_lite.viz.rows import pod_state
 
-Steps = dict[float, int]
+type Steps = dict[float, int]
 """A count, by the time from which it holds."""
 
 COLUMNS: dict[str, tuple[str, ...]] = {

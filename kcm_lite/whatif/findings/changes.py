@@ -34,7 +34,7 @@ KEPT_DEFAULT = (
 OUTCOMES = ("created", "changed", "unchanged", "rejected", "skipped")
 CONFIGURATION = ("ConfigMap", "Secret")
 
-Entries = Sequence[tuple[Ref, dict[str, Any]]]
+type Entries = Sequence[tuple[Ref, dict[str, Any]]]
 """Each applied object, and its entry in the JSON report."""
 
 

@@ -44,7 +44,7 @@ class Finding(NamedTuple):
         return {"check": self.check, "message": self.message}
 
 
-Found = Iterator[Finding]
+type Found = Iterator[Finding]
 
 
 def ref_of_key(key: Key) -> Ref:

@@ -18,8 +18,8 @@ from kcm_lite.sim.report.history import accepted_writes
 MAX_PERIODS = 3
 WHOLE_SERVICE = 0, ""  # in place of a port
 
-ServiceKey = tuple[str, str]  # namespace, name
-Port = tuple[int, str]  # number, protocol
+type ServiceKey = tuple[str, str]  # namespace, name
+type Port = tuple[int, str]  # number, protocol
 
 
 @dataclass(frozen=True)

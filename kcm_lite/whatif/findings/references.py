@@ -22,7 +22,7 @@ from kcm_lite.whatif.findings.versions import Upgrade, Version, repository_of
 
 REFERENCE = "reference"
 
-Pods = Mapping[Ref, Pod]  # one for each workload
+type Pods = Mapping[Ref, Pod]  # one for each workload
 
 
 def broken_references(upgrade: Upgrade) -> Found:

@@ -31,7 +31,7 @@ MAX_POOL_SIZE = 100
 HEADROOM = 10
 """A node with an assumed resource has this many times what the whole running version requests."""
 
-Labels = Mapping[str, tuple[str, ...]]
+type Labels = Mapping[str, tuple[str, ...]]
 """The values of each label, which a pool's nodes get round-robin."""
 
 

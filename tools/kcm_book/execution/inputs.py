@@ -57,7 +57,7 @@ MINI = "kcm_lite/mini/"
 RULES = "kcm_lite/notebook/rules/"
 ALL_CHAPTERS = "chapter "
 
-Files = dict[str, bytes]
+type Files = dict[str, bytes]
 
 
 def read_files(root: Path, patterns: Iterable[str]) -> Files:

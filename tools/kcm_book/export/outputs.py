@@ -36,7 +36,7 @@ PNG = "image/png"
 DIGEST = "kcm_figure"
 """The key in an image's metadata that identifies its figure."""
 
-Json = dict[str, Any]
+type Json = dict[str, Any]
 
 
 def kept_outputs(cell: NotebookNode, images: Mapping[str, str]) -> list[Json]:

@@ -22,7 +22,7 @@ NEEDS_BROWSER = re.compile(r"<(script|iframe|audio|video)\b", re.IGNORECASE)
 RANDOM_PART = re.compile(r"\bT_[0-9a-f]{5}|[0-9a-f]{8}[-0-9a-f]{2,}")
 """Matches the random part of an ID from pandas, from matplotlib, or with a UUID."""
 
-Json = dict[str, Any]
+type Json = dict[str, Any]
 
 
 def kept_form(output: Json) -> Json:

@@ -41,7 +41,7 @@ SAVE_TEXT = (
 )
 SAVE_BUTTONS = '<p class="kcm-save-work d-print-none"></p>'
 
-Replacements = Sequence[tuple[Statement, Statement]]
+type Replacements = Sequence[tuple[Statement, Statement]]
 
 
 def cells_of(source: Path) -> list[Cell]:

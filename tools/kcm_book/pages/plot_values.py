@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-Json = dict[str, Any]
+type Json = dict[str, Any]
 
 
 def describe(spec: Json, position: int) -> str:

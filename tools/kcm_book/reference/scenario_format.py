@@ -27,7 +27,7 @@ from kcm_lite.sim.scenario import expect, filters, parse
 
 DESCRIPTIONS = Path(__file__).with_suffix(".yaml")
 SCHEMA_FILE = Path(kcm_lite.__file__).with_name("scenario.schema.json")
-Schema = dict[str, Any]
+type Schema = dict[str, Any]
 
 
 class ValueType(NamedTuple):

@@ -36,7 +36,7 @@ from kcm_lite.api.validation.content import (
     mask_trailing_dash,
 )
 
-Value = Mapping[str, Any]
+type Value = Mapping[str, Any]
 
 _ITEM_TYPES = ("bool", "int", "double", "string", "bytes", "timestamp", "duration", "list", "map")
 _NANO = 10**9

@@ -13,10 +13,10 @@ from kcm_lite.api.custom.cel.syntax import Node
 from kcm_lite.api.custom.cel.values import elements, names_of, type_name, visible_fields
 from kcm_lite.api.custom.tree import Schema
 
-Scope = Mapping[str, tuple[Schema, bool]]
+type Scope = Mapping[str, tuple[Schema, bool]]
 """The schema of each variable, and whether its value is optional."""
 
-Mistake = tuple[Node, str]
+type Mistake = tuple[Node, str]
 
 _CONSTANTS = {
     syntax.NULL: "null",

@@ -6,7 +6,7 @@ See: k8s.io/apimachinery ``pkg/util/validation`` and kubernetes ``pkg/apis/core/
 import re
 from collections.abc import Iterable, Sized
 from functools import lru_cache
-from typing import Any, TypeVar
+from typing import Any
 
 from kcm_lite.api.codec.addresses import is_ipv4_mapped, parse_cidr, parse_ip
 from kcm_lite.api.kinds.gates import is_enabled
@@ -26,8 +26,6 @@ from kcm_lite.api.validation.field import (
     too_many,
 )
 from kcm_lite.api.validation.meta import NameRule, all_invalid
-
-T = TypeVar("T")
 
 _HTTP_PATH = r"[A-Za-z0-9/\-._~%!$&'()*+,;=:]+"
 _LABEL = "[a-z]([-a-z0-9]*[a-z0-9])?"
@@ -86,7 +84,7 @@ def validate_max_items(items: Sized, limit: int, path: str) -> Causes:
     return [too_many(path, len(items), limit)] if len(items) > limit else []
 
 
-def indexed(items: Iterable[T] | None, path: str) -> list[tuple[T, str]]:
+def indexed[T](items: Iterable[T] | None, path: str) -> list[tuple[T, str]]:
     """Return each item of an optional list with its path."""
     return [(item, f"{path}[{i}]") for i, item in enumerate(items)] if items else []
 

@@ -33,8 +33,8 @@ from kcm_lite.api.validation.content import (
 from kcm_lite.api.validation.field import Causes, duplicate, forbidden, invalid, one_of, required
 from kcm_lite.api.validation.meta import IMMUTABLE, NEGATIVE, NameRule, validate_label_selector
 
-Raw = Mapping[str, Any]
-Errors = Iterator[Cause]
+type Raw = Mapping[str, Any]
+type Errors = Iterator[Cause]
 Check = Callable[[Any, str], Iterable[Cause]]
 Rule = Check | Mapping[str, "Rule"] | Sequence["Rule"]
 

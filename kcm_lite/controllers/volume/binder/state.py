@@ -1,7 +1,6 @@
 """The binder's state, and the writes that both of its sync functions make."""
 
 from dataclasses import dataclass
-from typing import TypeVar
 
 from kcm_lite.api.codec.serial import format_time
 from kcm_lite.api.core import PersistentVolumeClaim, Pod
@@ -18,8 +17,6 @@ from kcm_lite.api.objects.storage import (
 from kcm_lite.client.informer import Cache
 from kcm_lite.controllers.volume.cache import MutationCache
 from kcm_lite.reconcile.loop import ControlLoop
-
-_O = TypeVar("_O", bound=Object)
 
 HOST_PATH = "kubernetes.io/host-path"
 RECYCLING_PLUGINS = (HOST_PATH, "kubernetes.io/nfs")
@@ -79,7 +76,7 @@ async def set_phase(
     return binder.volumes.record(updated)
 
 
-def with_migration(obj: _O, provisioner: str | None) -> _O:
+def with_migration[O: Object](obj: O, provisioner: str | None) -> O:
     """Annotate a PV or PVC with the CSI driver that replaces its in-tree provisioner, if any."""
     if provisioner is None:
         return obj

@@ -50,7 +50,7 @@ class Case(NamedTuple):
     outcome: Callable[[Any], str] = lambda _: "the result is wrong."
 
 
-NewCase = Callable[[Random, int], Case]
+type NewCase = Callable[[Random, int], Case]
 
 
 def random_cases(

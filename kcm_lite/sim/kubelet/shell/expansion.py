@@ -13,7 +13,7 @@ from kcm_lite.api.core import Container
 from kcm_lite.api.objects.paths import value_at
 from kcm_lite.sim.nodes.profile import COMPLETION_INDEX
 
-Variables = Mapping[str, str]
+type Variables = Mapping[str, str]
 
 INDEX_FIELDS = (
     f"metadata.labels['{COMPLETION_INDEX}']",

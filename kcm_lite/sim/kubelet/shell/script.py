@@ -34,7 +34,7 @@ class If(NamedTuple):
     otherwise: Script
 
 
-Script = list[tuple[str, list[str] | If]]
+type Script = list[tuple[str, list[str] | If]]
 """Each command with the operator before it. The words of a command are not expanded yet."""
 
 

@@ -4,7 +4,7 @@ from contextlib import closing
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from functools import partial
-from typing import Any, Generic, cast
+from typing import Any, cast
 from unittest.mock import ANY
 
 import pytest
@@ -52,7 +52,6 @@ from kcm_lite.controllers.replicaset.types import (
     TODAY,
     ReplicaSetController,
     ReplicaSetGates,
-    W,
     WorkloadKind,
 )
 from kcm_lite.controllers.replication import REPLICATION_CONTROLLER
@@ -138,7 +137,7 @@ def pod(
 
 
 @dataclass
-class World(Generic[W]):
+class World[W: (ReplicaSet, ReplicationController)]:
     """A controller over caches filled by hand; its writes are noted, and fail as told.
 
     The server's answer to a get is ``live``. ``fails`` maps a call's first word (create, delete,

@@ -35,7 +35,7 @@ LITERALS: dict[type[ast.expr], type] = {
 MAX_STEPS = 100
 """Ends the search in imports, aliases or base classes that form a cycle."""
 
-Symbol = Binding | Loaded | Scope
+type Symbol = Binding | Loaded | Scope
 
 
 @dataclass(frozen=True)
@@ -46,7 +46,7 @@ class Instance:
     items: tuple[Instance | None, ...] = ()
 
 
-Value = Symbol | Instance | None
+type Value = Symbol | Instance | None
 
 
 class Inference:

@@ -16,7 +16,7 @@ from kcm_lite.api.validation.content import is_qualified_name
 from kcm_lite.api.validation.field import Causes, forbidden, invalid, not_supported, required
 from kcm_lite.api.validation.meta import NEGATIVE
 
-Amounts = Mapping[str, str | int | float]
+type Amounts = Mapping[str, str | int | float]
 
 COMPUTE = ("cpu", "memory", "ephemeral-storage")
 COUNTED = frozenset(

@@ -45,7 +45,7 @@ from kcm_lite.api.validation.builtin.notation import (
 from kcm_lite.api.validation.content import is_dns1123_label
 from kcm_lite.api.validation.field import Causes, duplicate, forbidden, invalid, not_found, required
 
-Volumes = Mapping[str, Mapping[str, Any]]
+type Volumes = Mapping[str, Mapping[str, Any]]
 """The valid volumes of a pod, by name."""
 
 NO_VOLUMES: Volumes = {}
