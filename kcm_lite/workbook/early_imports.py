@@ -8,7 +8,7 @@ import ast
 from collections.abc import Iterator
 
 from kcm_lite.workbook.cells import Cell
-from kcm_lite.workbook.modules import Import, Module, Statement
+from kcm_lite.workbook.modules import Import, Module, Statement, is_lazy
 from kcm_lite.workbook.ordering import run_at_load
 
 SETTINGS = "sys.path", "os.environ"
@@ -20,7 +20,11 @@ def warnings_for(module: Module) -> list[str]:
     warnings: dict[Cell, str] = {}
     for statement, setting in _changes(module):
         for each in module.all_imports:
-            if each.cell == statement.cell and each.line > statement.line:
+            if (
+                each.cell == statement.cell
+                and each.line > statement.line
+                and not is_lazy(each.node)
+            ):
                 warnings.setdefault(each.cell, _explain(each.cell, each.node, statement, setting))
     return list(warnings.values())
 

@@ -13,7 +13,7 @@ from itertools import groupby, pairwise, takewhile
 
 from kcm_lite.workbook import editions
 from kcm_lite.workbook.cells import BOOK_VERSION, Cell, CellError
-from kcm_lite.workbook.ordering import defined_name, reading_order, run_at_load
+from kcm_lite.workbook.ordering import Assignment, defined_name, reading_order, run_at_load
 
 LINE_LENGTH = 88
 """The first part has shorter lines than the rest of the project, so that they fit on a tablet."""
@@ -78,7 +78,7 @@ def parse(cell: Cell) -> tuple[Statement, ...]:
     lines, nodes = re.split(r"\r?\n", cell.source), ast.parse(cell.source).body
     ends = {node: node.end_lineno or node.lineno for node in nodes}
     for above, below in pairwise(list(nodes)):
-        if isinstance(above, ast.Assign | ast.AnnAssign) and _is_docstring(below):
+        if isinstance(above, Assignment) and _is_docstring(below):
             ends[above] = ends[below]
             nodes.remove(below)
     statements, start = [], 1  # the first line is the directive
@@ -98,6 +98,11 @@ def parse(cell: Cell) -> tuple[Statement, ...]:
         statements.append(Statement(cell, node, "\n".join(lines[start:end]).rstrip(), start + 1))
         start = end
     return tuple(statements)
+
+
+def is_lazy(node: ast.stmt) -> bool:
+    """Return whether an import waits until its name is used, as it can since Python 3.15."""
+    return bool(getattr(node, "is_lazy", False))
 
 
 def _is_docstring(node: ast.stmt) -> bool:
@@ -336,8 +341,8 @@ def names_in(cell: Cell) -> set[str]:
 
 def defined_names(node: ast.stmt) -> set[str]:
     """Return the names that a top-level statement binds."""
-    if isinstance(node, Definition):
-        return {node.name}
+    if isinstance(node, Definition | ast.TypeAlias):
+        return {defined_name(node)}
     if isinstance(node, Import):
         return {alias.asname or alias.name.partition(".")[0] for alias in node.names}
     if isinstance(node, ast.Assign | ast.AnnAssign):
@@ -362,7 +367,7 @@ def _merge_imports(nodes: Iterable[Import]) -> list[str]:
     groups: dict[tuple[int, bool, str, str], set[str]] = {}
     for node in by_name.values():
         name = ast.unparse(node.names[0])
-        keyword = "lazy " if getattr(node, "is_lazy", False) else ""  # since Python 3.15
+        keyword = "lazy " if is_lazy(node) else ""
         if isinstance(node, ast.Import):
             groups[_section(name), False, name, keyword] = set()
         else:

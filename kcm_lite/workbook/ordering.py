@@ -19,6 +19,7 @@ from functools import lru_cache
 from itertools import groupby
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
+Assignment = ast.Assign | ast.AnnAssign | ast.TypeAlias
 REFLECTION = frozenset({"globals", "locals", "vars", "dir", "eval", "exec", "sys", "inspect"})
 """A statement that evaluates one of these can reach any definition without naming it."""
 
@@ -47,12 +48,14 @@ class _Facts:
 
     @property
     def is_assignment(self) -> bool:
-        return isinstance(self.node, ast.Assign | ast.AnnAssign)
+        return isinstance(self.node, Assignment)
 
 
 def run_at_load(node: ast.AST) -> Iterator[ast.AST]:
     """Yield the parts of a statement that run when its module is imported."""
     yield node
+    if isinstance(node, ast.TypeAlias | ast.type_param):  # Python evaluates them on demand
+        return
     for child in ast.iter_child_nodes(node):
         if not (isinstance(node, Function) and isinstance(child, ast.stmt)):
             yield from run_at_load(child)
@@ -224,4 +227,6 @@ def defined_name(node: ast.stmt) -> str:
             return node.name
         case ast.Assign(targets=[ast.Name(name)]) | ast.AnnAssign(target=ast.Name(name)):
             return name
+        case ast.TypeAlias():
+            return node.name.id
     return ""

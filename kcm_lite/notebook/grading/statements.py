@@ -116,7 +116,7 @@ def _analyzed(cell: Cell, node: ast.stmt, code: CodeType) -> Statement:
             case ast.Expr(ast.Call(ast.Name("get_ipython"))):
                 result.binds.add(ANY)
     is_function = isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)
-    if is_function or isinstance(node, ast.Assign | ast.ClassDef):
+    if is_function or isinstance(node, ast.Assign | ast.ClassDef | ast.TypeAlias):
         result.replaces = result.binds - {ANY}
     elif isinstance(node, ast.With):
         result.replaces = {getattr(item.optional_vars, "id", "") for item in node.items}

@@ -38,6 +38,8 @@ class Uses:
             children = [*decorators, *node.args.defaults, *node.args.kw_defaults]
         elif isinstance(node, ast.AnnAssign):
             children = [node.value]
+        elif isinstance(node, ast.TypeAlias | ast.type_param):  # Python evaluates them on demand
+            children = []
         elif isinstance(node, ast.Call):
             self.called.update(_dotted_names([node.func]))
         self.read.update(_dotted_names([node]))
@@ -80,7 +82,7 @@ class Statement:
     @property
     def is_definition(self) -> bool:
         """Whether the statement only binds names, so that it is safe to run again."""
-        kinds = Function | ast.ClassDef | ast.Assign | ast.AnnAssign
+        kinds = Function | ast.ClassDef | ast.Assign | ast.AnnAssign | ast.TypeAlias
         return isinstance(self.node, kinds) and bool(self.names)
 
     @property
@@ -128,8 +130,13 @@ def undefined_globals(code: CodeType, defined: Container[str]) -> Iterator[tuple
             line = instruction.positions.lineno if instruction.positions else None
             yield name, line or code.co_firstlineno
     for constant in code.co_consts:
-        if isinstance(constant, CodeType) and constant.co_name != "__annotate__":
+        if isinstance(constant, CodeType) and not _describes_types(constant):
             yield from undefined_globals(constant, defined)
+
+
+def _describes_types(code: CodeType) -> bool:
+    """Whether code computes annotations, the value of a ``type`` statement, or a bound."""
+    return code.co_name == "__annotate__" or code.co_varnames[:1] == (".format",)
 
 
 def _bound_names(node: ast.AST) -> Iterator[str]:

@@ -135,7 +135,7 @@ class _Reporter(ast.NodeTransformer):
         match node:
             case ast.Assign(targets=targets) | ast.Delete(targets=targets):
                 return [node, *self._report_targets(node, targets)]
-            case ast.AugAssign(target=target) | ast.AnnAssign(target=target):
+            case ast.AugAssign(target) | ast.AnnAssign(target) | ast.TypeAlias(target):
                 return [node, *self._report_targets(node, [target])]
             case ast.Import(names=aliases) | ast.ImportFrom(names=aliases):
                 return [node, *self._report(node, {a.asname or a.name for a in aliases})]

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator
 
 from kcm_lite.notebook.package import toolkit
 from kcm_lite.workbook.cells import Cell
-from kcm_lite.workbook.modules import Import, Module
+from kcm_lite.workbook.modules import Import, Module, is_lazy
 
 PACKAGE = toolkit.FOLDER.name
 
@@ -40,7 +40,7 @@ def reached(modules: dict[str, Module], start: Iterable[str], *, at_load: bool) 
     for name in found:  # the list grows during the loop
         module = modules.get(name, Module())
         if at_load:
-            nodes = [node for _, node in module.imports()]
+            nodes = [node for _, node in module.imports() if not is_lazy(node)]
         else:
             nodes = [node for statement in module.statements for node in statement.imports]
         found += sorted({each for node in nodes for each in own_modules(node)}.difference(found))

@@ -9,7 +9,7 @@ import linecache
 import sys
 import traceback
 from collections.abc import Callable, Collection, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
 from importlib.machinery import ModuleSpec
@@ -30,6 +30,7 @@ from kcm_lite.workbook.modules import (
     Statement,
     assemble,
     defined_names,
+    is_lazy,
     needed_at_load,
     replaced_by_answer,
 )
@@ -432,6 +433,7 @@ def _import_all(loader: _Loader) -> dict[str, Any]:
             _check_names(name, modules, {n for s in statements for n in defined_names(s.node)})
             loader.unavailable |= {s.name: str(error.name) for s in modules[name].body}
             continue
+        _resolve_lazy_imports(loader, name)
         for key, value in namespace.items():
             # Python adds the submodules to the package, where one could hide a function.
             is_submodule = isinstance(value, ModuleType) and value.__name__.startswith(f"{NAME}.")
@@ -439,6 +441,16 @@ def _import_all(loader: _Loader) -> dict[str, Any]:
             if not (key.startswith("__") or is_submodule or is_helper):
                 names[key] = value
     return names
+
+
+def _resolve_lazy_imports(loader: _Loader, name: str) -> None:
+    """The first use of a lazy import replaces its name's value, which would look like a patch."""
+    module = sys.modules[f"{NAME}.{name}".removesuffix(".__init__")]
+    for _, node in loader.modules[name].imports():
+        if is_lazy(node):
+            (bound,) = defined_names(node)
+            with suppress(ImportError):  # as in a file, it fails only where the name is used
+                loader.variables[module][bound] = getattr(module, bound)
 
 
 def _use_answer(module: ModuleType, owner: Statement, answer: Statement, flags: int) -> None:

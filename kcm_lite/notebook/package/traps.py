@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from kcm_lite.notebook.package.imports import own_modules, reached
 from kcm_lite.workbook import early_imports, editions
 from kcm_lite.workbook.cells import Cell, CellError
-from kcm_lite.workbook.modules import Import, Module, Statement, parse
+from kcm_lite.workbook.modules import Import, Module, Statement, is_lazy, parse
 
 
 def reject_use_of_replaced(statement: Statement, name: str | None, module: Module) -> None:
@@ -68,7 +68,8 @@ def reject_added_cycle(cells: Sequence[Cell], modules: dict[str, Module]) -> Non
 
 def _imports_in(cells: Sequence[Cell]) -> list[tuple[Statement, str]]:
     statements = (statement for cell in cells if cell.module for statement in parse(cell))
-    return [(each, origin) for each in statements for origin in own_modules(each.node)]
+    eager = (statement for statement in statements if not is_lazy(statement.node))
+    return [(each, origin) for each in eager for origin in own_modules(each.node)]
 
 
 def import_later(statement: str, origin: str, user: str) -> str:

@@ -177,6 +177,20 @@ def test_a_helper_above_any_definition_moves_nothing_else(name):
             assert assemble(cells)[name].source().replace(HELPER, "", 1) == before
 
 
+@pytest.mark.parametrize(
+    "added", ["type Pods = list[Obj]\n\n\n", "def first[T: Controller[int]](items): pass\n\n\n"]
+)
+def test_a_type_above_any_definition_moves_nothing_else(added):
+    book = [cell for cell in read_cells() if cell.module == "job"]
+    before = assemble(book)["job"].source()
+    for statement in MANAGER["job"].body:
+        if hasattr(statement.node, "name"):
+            edited = statement.cell.source.replace(statement.text, added + statement.text)
+            cells = [replace(c, source=edited) if c == statement.cell else c for c in book]
+            after = assemble(cells)["job"].source().replace(added.strip(), "", 1)
+            assert after.split() == before.split()
+
+
 def pods_with(*sources):
     added = [Cell(6, f"mine-{n}", f"#| export mini.pods\n{text}") for n, text in enumerate(sources)]
     return assemble([*(cell for cell in read_cells() if cell.module == "pods"), *added])["pods"]

@@ -40,6 +40,28 @@ IN_ITS_OWN_CELL = REGISTRATION.replace(
     "ttl import new_ttl_controller", "options import CONTROLLERS"
 )
 GUARDED = "def show():\n    try:\n        display\n    except NameError:\n        pass"
+TYPES = """\
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from .options import Config
+
+type Configs[T: Config] = list[Config | T]
+
+
+def first[T: Config](items: list[T]) -> T:
+    return items[0]
+
+
+class Box[T: Config = Config]:
+    item: T | None = None"""
+LAZY = """\
+lazy import winreg  # only Windows has it
+lazy from .options import Config
+
+
+def config_name():
+    return Config.__name__"""
 HAS_TTL = "'ttl-after-finished' in options.CONTROLLERS"
 
 
@@ -174,12 +196,21 @@ CASES = {
         expression="list(pods.batched('abc', 2))",
         value="[('a', 'b'), ('c',)]",
     ),
+    "types that name an import for type checkers": Case(
+        extended("new-pod", TYPES),
+        expression="pods.first([3]), pods.Configs.__name__, pods.Box().item",
+        value="(3, 'Configs', None)",
+    ),
     "a forward reference": Case(
         extended("new-pod", BATCH),
         expression="pods.Batch.__name__",
         value="'Batch'",
     ),
 }
+if sys.version_info >= (3, 15):
+    CASES["a lazy import of a module that imports this one"] = Case(
+        extended("job-backoff", LAZY), "job", "job.config_name()", "'Config'"
+    )
 
 
 @pytest.fixture(autouse=True)

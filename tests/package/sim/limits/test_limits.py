@@ -377,6 +377,17 @@ def test_a_dictionary_can_have_300_levels_and_no_more():
         cluster.apply(custom(nested(60, copies=2)))
 
 
+def test_a_request_has_the_same_limit_on_nesting(sandbox):
+    def send(levels):
+        body = config_map() | {"unknown": nested(levels - 1)}
+        path = "/api/v1/namespaces/default/configmaps?dryRun=All"
+        return sandbox.call(lambda connection: connection.request("POST", path, body))
+
+    assert send(300)["kind"] == "ConfigMap"
+    with pytest.raises(ValueError, match="the limit is 300 levels"):
+        send(301)
+
+
 @pytest.mark.parametrize("build", [cyclic, partial(nested, 20_000)], ids=["cyclic", "deep"])
 def test_no_argument_causes_a_recursion_error(build):
     value = build()
