@@ -11,7 +11,13 @@ from kcm_lite.api.objects.paths import value_at
 from kcm_lite.sim.kubelet.shell.assumed import assumed_result
 from kcm_lite.sim.kubelet.shell.commands import Result, interpret, script_of
 from kcm_lite.sim.kubelet.shell.expansion import expand_references, variables_of
-from kcm_lite.sim.kubelet.shell.mistakes import Verdict, is_builtin, is_command_line, verdict_of
+from kcm_lite.sim.kubelet.shell.mistakes import (
+    FOREVER,
+    Verdict,
+    is_builtin,
+    is_command_line,
+    verdict_of,
+)
 from kcm_lite.sim.nodes.profile import Behaviour, Exit
 from kcm_lite.sim.nodes.rules import FormatRules
 
@@ -43,7 +49,8 @@ def script_result(container: Container, seconds: float, job_index: str = "") -> 
     """Return how a container's script ends, if its unknown commands take some seconds in all."""
     variables = variables_of(container, job_index)
     argv = expand_references(_command_line(container), variables) or ()
-    return assumed_result(argv, variables, seconds)
+    result = assumed_result(argv, variables, seconds)
+    return None if result == FOREVER.result else result  # only command_verdict can confirm that
 
 
 @by_identity
@@ -53,7 +60,9 @@ def _command_verdict(container: Container, job_index: str) -> Verdict | None:
     variables = variables_of(container, job_index)
     argv = expand_references(_command_line(container), variables) or ()
     has_input = bool(container.extra.get("stdin") or container.extra.get("tty"))
-    return verdict_of(argv, variables, has_input=has_input)
+    if verdict := verdict_of(argv, variables, has_input=has_input):
+        return verdict
+    return FOREVER if assumed_result(argv, variables, 0.0) == FOREVER.result else None
 
 
 def command_verdict(

@@ -5,7 +5,8 @@ which succeeds after 610 s. All unknown commands share the ten seconds.
 
 An unknown command succeeds, unless the script needs it to fail. For example,
 ``if grep -q ERROR log; then exit 1; fi`` succeeds, because it can. ``./migrate; exit 1`` fails,
-whatever ``./migrate`` does.
+whatever ``./migrate`` does. Likewise, a script is endless only if it cannot succeed, as in
+``./load && sleep infinity``.
 """
 
 import re
@@ -15,6 +16,7 @@ from itertools import groupby
 from kcm_lite.sim.input.durations import LONGEST_SPAN
 from kcm_lite.sim.kubelet.shell.commands import NotTrivial, Result, Shell, script_of
 from kcm_lite.sim.kubelet.shell.expansion import MAX_LENGTH, Variables, without_defaulted
+from kcm_lite.sim.kubelet.shell.mistakes import FOREVER, is_endless, last_command
 from kcm_lite.sim.kubelet.shell.script import parse
 from kcm_lite.sim.kubelet.shell.statements import statements_of
 
@@ -48,9 +50,11 @@ def assumed_result(argv: Sequence[str], variables: Variables, seconds: float) ->
         codes = pending.pop(0)
         shell = _AssumingShell(constants, errexit, seconds, codes)
         result = shell.run(script)
-        if result is None or result.seconds > LONGEST_SPAN:
+        if result is None:
             return None
-        if not result.code:
+        if result.seconds > LONGEST_SPAN:
+            failure = FOREVER.result  # even after "./check || exit 1", which only guards it
+        elif not result.code:
             return result
         failure = failure or result
         pending += ([*shell.codes[:i], 1] for i in range(len(codes), len(shell.codes)))
@@ -64,7 +68,11 @@ def _reduced(script: str) -> str | None:
     if (statements := statements_of(script)) is None:
         return None
     lines = []
-    for tokens, end in statements:
+    for i, (tokens, end) in enumerate(statements, 1):
+        start = last_command(tokens)
+        # If "set -e" ends a loop, the script does not succeed either.
+        if is_endless(tokens[start:], strict=False, last=i == len(statements)):
+            tokens[start:] = "sleep", "inf"
         is_compound = not _COMPOUND.isdisjoint(tokens)
         groups = [tokens]
         if not is_compound and "if" not in tokens:
@@ -96,6 +104,8 @@ class _AssumingShell(Shell):
     def unknown(self, argv: list[str], *, handled: bool) -> Result:
         if argv[0] != "exec" and _AFFECTS_SHELL.fullmatch(argv[0]):
             raise NotTrivial
+        if is_endless(argv, strict=False, last=False):  # such as a tail in a branch
+            return FOREVER.result
         result = Result(self._unused_seconds, next(self._given, 0) if handled else 0)
         self._unused_seconds = 0.0
         if handled:

@@ -118,8 +118,8 @@ def _script_verdict(
             reduced += ":\n"
             continue
         strict = strict or _STRICT.search(" ".join(tokens)) is not None
-        start = _last_command(tokens)
-        if _is_endless(tokens[start:], strict=strict, last=i == len(statements) - 1):
+        start = last_command(tokens)
+        if is_endless(tokens[start:], strict=strict, last=i == len(statements) - 1):
             if result := run(f"{reduced}{' '.join(tokens[:start])} sleep inf"):
                 return FOREVER if result.seconds == inf else None
             # Whatever the earlier commands return, the shell goes on to this one.
@@ -131,7 +131,7 @@ def _script_verdict(
     return None
 
 
-def _last_command(tokens: list[str]) -> int:
+def last_command(tokens: list[str]) -> int:
     """Return where the last command of a list begins. A loop is taken to run to the list's end."""
     start = 0
     for i, token in enumerate(tokens):
@@ -142,7 +142,7 @@ def _last_command(tokens: list[str]) -> int:
     return start
 
 
-def _is_endless(tokens: list[str], *, strict: bool, last: bool) -> bool:
+def is_endless(tokens: list[str], *, strict: bool, last: bool) -> bool:
     """Return whether a command never ends. With ``strict``, a failure may end the shell."""
     if (loop := _LOOP.fullmatch(" ".join(tokens))) is None:
         argv = tokens[1:] if tokens[:1] == ["exec"] else tokens

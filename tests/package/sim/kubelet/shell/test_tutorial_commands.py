@@ -1,9 +1,12 @@
 """Printing, assumed durations and SIGTERM. tests/fidelity/timing compares with a real node."""
 
+from math import inf
+
 import pytest
 
 from kcm_lite.sim.kubelet.shell.assumed import assumed_result
 from kcm_lite.sim.kubelet.shell.commands import interpret
+from kcm_lite.sim.waiting.wait import WaitError
 from tests.support.library import JOB, WEB, job, new_cluster, web, with_pod_spec
 
 
@@ -55,6 +58,23 @@ def test_printing_returns_immediately_except_in_version_1(script, result):
         ("set -o posix; sleep 600", (610, 0)),
         ("./migrate; exit $?", None),
         ("./a || true; " * 20 + "exit 1", None),
+        ("./load && tail -f /dev/null", (inf, 0)),
+        ("./load && tail -f /var/log/a", (inf, 0)),
+        ("set -e; ./load; sleep infinity", (inf, 0)),
+        ("set -e; ./load; while true; do ./poll; done", (inf, 0)),
+        ("if ./load; then exec tail -f /dev/null; else exit 1; fi", (inf, 0)),
+        ('if [ -z "$URL" ]; then exit 1; fi; ./load; sleep infinity', (inf, 0)),
+        ('if [ "$DEBUG" = true ]; then sleep infinity; fi; ./migrate', (10, 0)),
+        ("./load || tail -f /dev/null", (10, 0)),
+        ("[ -e /done ] && exit 0; ./load; sleep infinity", (10, 0)),
+        ("tail -f /dev/null & ./load", (10, 0)),
+        ("set -e; while true; do ./try && break; done", (10, 0)),
+        ("trap 'exit 0' USR1; ./load && sleep infinity", None),
+        ("f() { ./a; }; exit 1", None),
+        ("(./a); exit 1", None),
+        ("source ./a; exit 1", None),
+        ("case a in a) ./a;; esac; exit 1", None),
+        ("./a <<EOF\nb\nEOF\nexit 1", None),
     ],
 )
 def test_only_the_unknown_commands_are_assumed(script, result):
@@ -70,6 +90,14 @@ def test_the_assumption_applies_to_jobs_and_init_containers():
     assert new_cluster(with_pod_spec(web(), initContainers=[init])).wait(WEB) > 20
 
 
+def test_a_job_that_cannot_avoid_an_endless_command_never_completes():
+    endless = job("./load && tail -f /dev/null")
+    with pytest.raises(WaitError, match="never exits"):
+        new_cluster(endless, job_duration=10).wait(JOB)
+    assert new_cluster(endless, job_duration=10, profile={"version": 1}).wait(JOB) > 10
+    assert new_cluster(job("./load || tail -f /dev/null"), job_duration=10).wait(JOB) > 10
+
+
 SLEEPS = {"command": ["sleep", "3600"]}
 
 
@@ -80,6 +108,8 @@ SLEEPS = {"command": ["sleep", "3600"]}
         ([{}, SLEEPS, {"command": ["sleep", "20"]}], None, 30, [143, 137, 0]),
         ([{"command": ["sleep", "20"]}], None, 11, [0]),
         ([{"args": ["sleep", "3600"]}], None, 1, [143]),
+        ([{"command": ["sh", "-c", "./load && sleep infinity"]}], None, 30, [137]),
+        ([{"command": ["sh", "-c", "./serve || sleep infinity"]}], None, 1, [143]),
         ([SLEEPS], {"version": 2, "terminationGrace": 1}, 1, [143]),
         ([SLEEPS], {"terminationExitCode": 0}, 1, [0]),
         ([SLEEPS], {"version": 1}, 1, [143]),
