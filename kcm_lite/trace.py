@@ -121,6 +121,7 @@ class Refusal(Record, frozen=True, gc=False):
     message: str
     text: str  # what kubectl prints
     _key: tuple[str, str, str, str] | None = None  # identifies a rejected manifest
+    _is_unsupported: bool = False  # whether the object's kind lacks the command
 
 
 type GroupKey = Callable[[Any], Hashable]

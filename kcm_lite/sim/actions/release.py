@@ -16,7 +16,7 @@ from kcm_lite.controllers.deployment.revisions import LAST_APPLIED
 from kcm_lite.sim.actions.running import assume_bound
 from kcm_lite.sim.engine.engine import CLUSTER, Engine
 from kcm_lite.sim.input.check import BadInput, Problem
-from kcm_lite.sim.kubectl import CommandError, complaint
+from kcm_lite.sim.kubectl import UNSUPPORTED, CommandError, complaint
 from kcm_lite.sim.manifests.acceptances import Ref as Ref
 from kcm_lite.sim.manifests.files import (
     Skipped,
@@ -249,7 +249,8 @@ def refusal_of(
 ) -> Refusal:
     """Return the trace record for an action that the API server or kubectl rejected."""
     code, reason = (error.code, error.reason) if isinstance(error, StatusError) else (0, "")
-    return Refusal(t, where, action, code, reason, str(error.args[0]), _explained(error), key)
+    texts = str(error.args[0]), _explained(error)
+    return Refusal(t, where, action, code, reason, *texts, key, isinstance(error, UNSUPPORTED))
 
 
 def _explained(error: Exception) -> str:

@@ -37,6 +37,7 @@ from kcm_lite.whatif.inputs.overrides import (
 )
 from kcm_lite.whatif.inputs.plan import apply_what_if
 from kcm_lite.whatif.inputs.questions import Options, WhatIf, validate_apply
+from kcm_lite.whatif.inputs.runlength import check_actions_are_reached
 from kcm_lite.whatif.inputs.sources import Sources, read_sources
 from kcm_lite.whatif.inputs.upgrade import (
     check_tool_is_clear,
@@ -65,6 +66,8 @@ def read_input(options: Options) -> WhatIfScenario:
     upgrade = _upgrade(sources, existing, options) if options.apply else None
     if not sources.has_scenario:
         scenario = _with_what_if(scenario, objects, existing, upgrade, options)
+        if checks:
+            check_actions_are_reached(scenario)
         broken, failure_notes = _exported_failures(existing, options.questions)
         scenario = with_overrides(scenario, broken)
         notes += failure_notes

@@ -10,7 +10,7 @@ from kcm_lite.api.batch import CronJob, Job
 from kcm_lite.api.core import Pod
 from kcm_lite.api.meta import Object
 from kcm_lite.sim.diagnosis.workloads import next_runs
-from kcm_lite.sim.input.check import Problem
+from kcm_lite.sim.input.check import BadInput, Problem
 from kcm_lite.sim.input.durations import START, stamp
 from kcm_lite.sim.manifests.workloadkinds import (
     CONVERGING,
@@ -52,6 +52,21 @@ def ends_too_early(
         yield Problem("--at", text)
 
 
+def check_actions_are_reached(scenario: Scenario) -> None:
+    """Keep a check from passing a run that ends before one of its actions.
+
+    Raises:
+        BadInput: An action is due after ``--until``.
+    """
+    for step in scenario.actions:
+        if step.at > scenario.until:
+            text = (
+                f"this action is due at {step.at:g} s, after the end of the run "
+                f"(--until {scenario.until:g}); increase --until"
+            )
+            raise BadInput([Problem(step.where, text)])
+
+
 def with_default_length(
     scenario: Scenario,
     objects: Sequence[Object],
@@ -65,7 +80,8 @@ def with_default_length(
     A run with CronJobs also covers their first runs, unless those are rare.
     """
     spans = (questions.start, questions.ready, questions.duration, questions.crash)
-    limit = time_limit(objects, spans, questions.at or 0.0)
+    fixed = (step.at for step in scenario.actions if not step._waits)
+    limit = time_limit(objects, spans, max(fixed, default=0.0))
     last = max((step.at for step in scenario.actions), default=0.0)
     if cron_jobs := [obj for obj in objects if isinstance(obj, CronJob)]:  # never becomes idle
         # Other workloads can keep the cluster busy for weeks, such as with a crash loop or an HPA.

@@ -1,18 +1,20 @@
 """Fail a scenario whose assertions have passed without one of its actions or faults.
 
 After ``setImage`` of the Deployment ``wbe``, the Deployment ``web`` is as healthy as before, which
-proves nothing about the new image. Other rejections, such as by a quota, are ordinary results.
+proves nothing about the new image. The same goes for an action that is invalid, or that the run
+never reaches. Other rejections, such as by a quota, are ordinary results.
 """
 
 from collections.abc import Iterator, Sequence
 
 from kcm_lite.api.core import Pod
+from kcm_lite.api.errors import BadRequest, Invalid
 from kcm_lite.sim.cluster import Cluster
-from kcm_lite.sim.faults.types import Fault, PodChaos
+from kcm_lite.sim.faults.types import CallError, Fault, Latency, PodChaos
 from kcm_lite.sim.input.durations import stamp
 from kcm_lite.sim.manifests.kinds import Unknown, resource_named
 from kcm_lite.sim.scenario.evidence.filters import Vocabulary
-from kcm_lite.sim.scenario.expect import Expectation, Outcome
+from kcm_lite.sim.scenario.expect import Expectation, Outcome, check_expect, evaluate
 from kcm_lite.sim.scenario.filters import agents
 from kcm_lite.sim.scenario.parse import Scenario
 from kcm_lite.sim.scenario.steps import Step
@@ -20,13 +22,14 @@ from kcm_lite.trace import ApiWrite, Refusal
 
 EFFECT = "effect"
 """The subject of the implicit assertion that an action or a fault has had an effect."""
-_UNCOUNTED_VERBS = ("get", "list", "deletecollection")  # a writes assertion does not accept these
+_TOO_LATE = "start it earlier, increase until, or remove it"
 
 
 def missing_effects(cluster: Cluster, scenario: Scenario) -> Iterator[Outcome]:
-    """Yield a failure for each action whose object never existed, and each unfired fault."""
+    """Yield a failure for each unreached or mistaken action, and each unfired fault."""
     if scenario.expect and scenario.profile._rules.requires_effects:
-        yield from _actions_without_object(cluster, scenario)
+        yield from _mistaken_actions(cluster, scenario)
+        yield from _unreached_actions(cluster, scenario)
         yield from _unfired_faults(cluster, scenario)
 
 
@@ -42,12 +45,20 @@ def _asserts_none(expectation: Expectation) -> bool:
 # ---- actions
 
 
-def _actions_without_object(cluster: Cluster, scenario: Scenario) -> Iterator[Outcome]:
+def _unreached_actions(cluster: Cluster, scenario: Scenario) -> Iterator[Outcome]:
+    for step in scenario.actions:
+        if step.at > cluster.now and "fault" not in step.args:
+            reason = f"the run ended before this action; {_TOO_LATE}"
+            yield _failure(step.where, f"{step.do} at {stamp(step.at)}", cluster.now, reason)
+
+
+def _mistaken_actions(cluster: Cluster, scenario: Scenario) -> Iterator[Outcome]:
     vocabulary = Vocabulary(cluster, ())
     steps = {step.where: step for step in scenario.actions}
     for refusal in cluster.trace.of(Refusal):
         step = steps.get(refusal.where)
-        reason = step and _unknown_target(vocabulary, step)
+        is_mistake = refusal.code in (BadRequest.code, Invalid.code) or refusal._is_unsupported
+        reason = step and (_unknown_target(vocabulary, step) or refusal.text * is_mistake)
         if reason and not any(_expects(cluster, each, refusal) for each in scenario.expect):
             remedy = "correct the action, or expect its rejection with a refused assertion"
             text = f"{refusal.action} at {stamp(refusal.t)}"
@@ -97,13 +108,32 @@ def _unfired_faults(cluster: Cluster, scenario: Scenario) -> Iterator[Outcome]:
         if fault in fired or _may_not_fire(fault) or _is_ruled_out(fault, scenario.expect):
             continue
         if fault.at > cluster.now:
-            reason = "the run ended before the fault started; start it earlier, or increase until"
+            reason = f"the run ended before the fault started; {_TOO_LATE}"
         else:
-            reason = "the fault affected nothing; correct its keys or its time"
-            if getattr(fault, "verb", "get") not in _UNCOUNTED_VERBS:
-                reason += ", or assert with writes and count: 0 that its request never occurs"
+            reason = "the fault affected nothing; correct its keys or its time, or remove it"
+            rivals = [w for w, f in written.items() if f in fired and f.fault == fault.fault]
+            if rivals:
+                reason += (
+                    f"; {rivals[0]} is of the same kind and has fired, so it may hide this one"
+                )
+            if assertion := _assertion_against(cluster, scenario, fault):
+                reason += f"; to assert that its request never occurs, add to expect: {assertion}"
         text = f"{fault.fault} at {stamp(fault.at)}"
         yield _failure(where, text, min(fault.at, cluster.now), reason)
+
+
+def _assertion_against(cluster: Cluster, scenario: Scenario, fault: Fault) -> str:
+    """Return an assertion that rules out a fault's requests, if it is valid and holds."""
+    if not isinstance(fault, CallError | Latency):
+        return ""
+    agent = next((name for name, own in agents().items() if own == fault.agent), fault.agent)
+    keys = {"resource": fault.resource, "verb": fault.verb, "agent": agent, "since": fault.at}
+    raw: dict[str, object] = {"writes": {k: v for k, v in keys.items() if v}, "count": 0}
+    if (end := fault.end(fault.at)) is not None and end < cluster.now:
+        raw["at"] = end
+    valid = check_expect([raw], "", [], namespace=scenario.namespace)
+    passed = (o.expectation for o in evaluate(valid, cluster.trace, cluster.now) if o.ok)
+    return next((f"{{{each.text}}}" for each in passed), "")
 
 
 def _may_not_fire(fault: Fault) -> bool:

@@ -1,6 +1,7 @@
 """A scenario's assertions count only if its actions and faults have had an effect."""
 
 import pytest
+import yaml
 
 from kcm_lite.cli import main
 from tests.support.manifests import config_map, crd, deployment, manifest, pod_with, widget
@@ -12,6 +13,16 @@ HEALTHY = {"object": "Deployment/web", "verdict": "complete"}
 WEB = {"kind": "Deployment", "name": "web"}
 TYPO = {"at": 5, "do": "setImage", "kind": "Deployment", "name": "wbe", "image": "app:2"}
 NO_DELETES = {"fault": "callError", "error": "internal", "resource": "pods", "verb": "delete"}
+WIDGET = {"kind": "Widget", "name": "a"}
+MISSPELLED = {"spec": {"template": {"spec": {"containers": [{"name": "wbe", "tty": True}]}}}}
+MISTAKES = [
+    ({"do": "patch", **WEB, "patch": MISSPELLED}, "image: Required value"),
+    ({"do": "patch", **WEB, "patch": {"metadata": {"name": "b"}}}, "BadRequest"),
+    ({"do": "setImage", **WIDGET, "image": "app:2"}, "does not have a pod template"),
+    ({"do": "scale", **WIDGET, "replicas": 2}, "could not find the requested resource"),
+    *(({"do": do, **WIDGET}, "is not supported") for do in ("pause", "resume", "restart")),
+    *(({"do": do, **WIDGET}, "has been implemented") for do in ("undo", "history")),
+]
 OTHERS = (
     crd("test", {"x-kubernetes-preserve-unknown-fields": True}),
     widget("test"),
@@ -60,6 +71,22 @@ def test_an_image_can_be_rejected_for_a_container_that_has_existed(container):
     assert report.code == 0 and "1 action was rejected" in report.out
 
 
+def test_an_action_fails_if_it_is_invalid_or_its_kind_lacks_the_command():
+    actions = [{"at": 5} | action for action, _ in MISTAKES]
+    failed = failures(actions=actions)
+    for i, (_, reason) in enumerate(MISTAKES):
+        assert reason in failed[f"actions[{i}]"]
+    assert not failures({"refused": {}, "count": len(actions)}, actions=actions)
+
+
+def test_an_action_fails_if_the_run_ends_before_it():
+    actions = [{"at": at, "do": "scale", **WEB, "replicas": 1} for at in (20, 21)]
+    failed = failures(actions=[*actions, {"at": 21, "do": "crashManager"}])
+    assert [*failed] == ["actions[1]", "actions[2]"]
+    assert "ended before this action" in failed["actions[1]"]
+    assert all("remove it" in reason for reason in failed.values())
+
+
 def test_other_rejections_pass():
     delete = {"do": "delete", "kind": "Widget", "name": "a"}
     actions = [
@@ -68,11 +95,12 @@ def test_other_rejections_pass():
         {"do": "create", "object": config_map()},
         {"do": "undo", **WEB, "toRevision": 9},
         {"do": "deletePod", "pick": "notReady"},
+        {"do": "resume", **WEB},
     ]
     report = simulate_scenario(
         deployment(1), *OTHERS, actions=[{"at": 5} | each for each in actions], expect=[HEALTHY]
     )
-    assert report.code == 0 and "4 actions were rejected" in report.out
+    assert report.code == 0 and "5 actions were rejected" in report.out
 
 
 @pytest.mark.parametrize(
@@ -109,10 +137,39 @@ def test_a_fault_must_fire_unless_that_is_uncertain(fault, reason):
     assert reason in failed["faults[0]"] if reason else not failed
 
 
-@pytest.mark.parametrize("verb", ["delete", "deletecollection", "get", "list"])
-def test_a_writes_assertion_is_suggested_only_for_a_verb_that_it_accepts(verb):
-    failed = failures(faults=[NO_DELETES | {"verb": verb, "at": 10}])
-    assert ("assert with writes" in failed["faults[0]"]) == (verb == "delete")
+@pytest.mark.parametrize(
+    "keys",
+    [
+        {},
+        {"verb": "create", "at": 3, "for": 2},
+        {"verb": "create", "at": 15, "agent": "replicaset-controller"},
+    ],
+)
+def test_the_suggested_assertion_makes_the_scenario_pass(keys):
+    run = {
+        "faults": [NO_DELETES | keys],
+        "actions": [{"at": 8, "do": "scale", **WEB, "replicas": 2}],
+    }
+    reason, assertion = failures(**run)["faults[0]"].split("add to expect: ")
+    assert "remove it" in reason and "hide" not in reason
+    assert not failures(yaml.safe_load(assertion), **run)
+
+
+@pytest.mark.parametrize(
+    "keys", [{"verb": "deletecollection"}, {"verb": "get"}, {"agent": "typo"}, {"verb": "create"}]
+)
+def test_no_assertion_is_suggested_if_it_is_invalid_or_false(keys):
+    create = {"at": 15, "do": "create", "object": pod_with()}  # faults affect only the manager
+    reason = failures(faults=[NO_DELETES | keys | {"at": 10}], actions=[create])["faults[0]"]
+    assert reason.endswith("remove it")
+
+
+def test_a_fault_can_hide_another_of_its_kind():
+    first = NO_DELETES | {"verb": "create", "until": 2}
+    failed = failures(faults=[first, first | {"error": "throttled"}])
+    assert failed["faults[1]"].endswith(
+        "faults[0] is of the same kind and has fired, so it may hide this one"
+    )
 
 
 def test_a_fault_among_the_actions_must_fire_too():
@@ -137,7 +194,8 @@ def test_a_fault_need_not_fire_if_its_request_must_not_occur(writes, is_ruled_ou
 
 @pytest.mark.parametrize("keys", [{"version": 1}, {"expect": []}])
 def test_version_1_and_a_scenario_without_assertions_are_exempt(keys):
-    assert not failures(actions=[TYPO], faults=[NO_DELETES], **keys)
+    actions = [TYPO, {"at": 5} | MISTAKES[0][0], TYPO | WEB | {"at": 99}]
+    assert not failures(actions=actions, faults=[NO_DELETES], **keys)
 
 
 @pytest.mark.parametrize("command", [["simulate"], ["controller-manager", "--cluster"]])

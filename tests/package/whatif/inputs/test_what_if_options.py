@@ -88,3 +88,26 @@ def test_set_image_limits_the_options_to_one_workload():
     report = upgrade([WEB], [JOB], "--set-image=b", "--fail-pull", "--until=50")
     assert report.verdict("Deployment/web")["state"] != "finished"
     assert report.verdict("Job/report")["state"] == "Complete"
+
+
+@pytest.mark.parametrize(
+    ("options", "code"),
+    [
+        (["--do=restart, at: 41", "--fail-on=any"], 2),
+        (["--do=crashManager, at: 41", "--apply=in.yaml"], 2),
+        (["--do=restart, at: 41"], 0),
+        (["--do=pause, at: 40", "--fail-on=any"], 0),
+        (["--do=undo", "--fail-on=stuck"], 0),
+        (["--do=undo", "--fail-on=rejected"], 1),
+    ],
+)
+def test_a_check_needs_a_run_that_reaches_each_action(options, code):
+    report = simulate([WEB], "--until=40", *options)
+    assert report.code == code
+    assert ("at 41 s, after the end of the run (--until 40)" in report.err) == (code == 2)
+
+
+def test_the_default_length_covers_a_late_action():
+    report = simulate([WEB], "--do=scale, replicas: 3, at: 2h", "--fail-on=any")
+    assert report.code == 0
+    assert report.object("Deployment", "web")["status"]["readyReplicas"] == 3
