@@ -94,6 +94,7 @@ class Operation:
     """The progress of ``helm install`` or ``helm upgrade``.
 
     Attributes:
+        is_old: Whether it installs the old manifests, as opposed to those of ``--apply``.
         ended: The end time, or None while the operation is in progress.
         error: Why the operation failed, if it did.
         kept: The removed objects that their resource policy protects.
@@ -101,6 +102,7 @@ class Operation:
     """
 
     verb: str
+    is_old: bool = False
     hooks: list[Hook] = field(default_factory=list)
     deleted: list[Key] = field(default_factory=list)
     kept: list[Key] = field(default_factory=list)
@@ -218,7 +220,7 @@ def install(
 
     That release is known to be running, so a failed hook is recorded but does not stop it.
     """
-    helm, hooks = _Helm(cluster, plan, Operation("install")), plan.install_hooks
+    helm, hooks = _Helm(cluster, plan, Operation("install", is_old=True)), plan.install_hooks
 
     def steps() -> Steps:
         before = yield from helm.run_hooks(hooks, "pre-install")
@@ -229,7 +231,8 @@ def install(
     installed = [obj for obj, d in hooks if runs_at(d, "pre-install", "post-install")]
     _require_service_accounts(cluster)
     _expect(cluster, [*objects, *installed])
-    helm.start(steps())
+    if plan.verb == "upgrade":  # otherwise, there is no old release
+        helm.start(steps())
 
 
 def own_exported(cluster: Engine, manifests: Iterable[tuple[Key, str | None]]) -> None:
@@ -244,7 +247,7 @@ def own_exported(cluster: Engine, manifests: Iterable[tuple[Key, str | None]]) -
 
 
 def upgrade(cluster: Engine, release: Release, overrides: Mapping[Key, Sequence[Override]]) -> None:
-    """Start an upgrade, which continues as the clock advances.
+    """Start an upgrade or a first install, which continues as the clock advances.
 
     Args:
         overrides: The pod behavior of each new workload; see `describe_new_pods`.
@@ -253,7 +256,7 @@ def upgrade(cluster: Engine, release: Release, overrides: Mapping[Key, Sequence[
         cluster.clock.call_later(POLL_INTERVAL, upgrade, cluster, release, overrides)
         return
     assert release.helm is not None
-    helm = _Helm(cluster, release.helm, Operation("upgrade"), release.where, overrides)
+    helm = _Helm(cluster, release.helm, Operation(release.helm.verb), release.where, overrides)
     helm.start(helm.upgrade(release))
 
 
@@ -337,11 +340,12 @@ class _Helm:
             return "; ".join(errors)
         _expect(self.cluster, self.plan.absent)
         hooks = [item for item in release.items if is_hook(item[1])]
+        before, after = self.plan.events
         return (
-            (yield from self.run_hooks(hooks, "pre-upgrade"))
+            (yield from self.run_hooks(hooks, before))
             or self._update(release, applied.results)
             or self._prune(self.plan.removed)
-            or (yield from self.run_hooks(hooks, "post-upgrade"))
+            or (yield from self.run_hooks(hooks, after))
         )
 
     def _ownership_errors(self) -> Iterator[str]:

@@ -59,6 +59,7 @@ class HelmPlan(NamedTuple):
         removed: The objects that only the old release contains.
         absent: The new objects and hooks that cannot exist unless the simulation has created them.
         obstacles: What can stop the upgrade before its first hook.
+        verb: Helm's command, which is ``install`` if there is no old version.
     """
 
     install_hooks: tuple[Item, ...]
@@ -68,7 +69,13 @@ class HelmPlan(NamedTuple):
     added: tuple[Key, ...]
     removed: tuple[Key, ...]
     absent: tuple[Loaded, ...]
-    obstacles: tuple[Obstacle, ...] = ()
+    obstacles: tuple[Obstacle, ...]
+    verb: str
+
+    @property
+    def events(self) -> tuple[str, str]:
+        """The events whose hooks run before and after the new manifests are applied."""
+        return f"pre-{self.verb}", f"post-{self.verb}"
 
 
 @dataclass(frozen=True)

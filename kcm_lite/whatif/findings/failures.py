@@ -74,9 +74,7 @@ def _stuck_hooks(run: Run) -> Found:
     """Yield why a Helm upgrade failed or did not end, unless the cause is a rejection."""
     for operation in noted(run.cluster.trace, Operation):
         rejected = any(r.where == UPGRADE and r._key not in operation.forced for r in run.refused)
-        if operation.ended is None or (
-            operation.verb == "upgrade" and operation.error and not rejected
-        ):
+        if operation.ended is None or (not operation.is_old and operation.error and not rejected):
             yield Finding("stuck", ref_of_key(operation.hooks[-1].key), helm_status(operation))
 
 

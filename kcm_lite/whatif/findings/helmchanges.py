@@ -15,7 +15,7 @@ from kcm_lite.whatif.findings.labels import Labels, abridged, subject_entry
 HELM_HEADINGS = {
     "deleted": "deleted",
     "kept": "not in the new manifests, but kept by helm.sh/resource-policy",
-    "notApplied": "not applied, because the upgrade did not get that far",
+    "notApplied": "not applied, because the {verb} did not get that far",
     "notDeleted": "not deleted, because the upgrade did not get that far",
 }
 
@@ -41,14 +41,14 @@ class HelmReport(NamedTuple):
 
 def helm_report(cluster: Cluster, applied: AppliedRelease, labels: Labels) -> HelmReport:
     """Return the report on a release that Helm has applied."""
-    install, upgrade = noted(cluster.trace, Operation)
-    keys, hooks = _helm_keys(applied, upgrade), [*install.hooks, *upgrade.hooks]
+    *_, upgrade = operations = noted(cluster.trace, Operation)
+    keys, hooks = _helm_keys(applied, upgrade), [hook for each in operations for hook in each.hooks]
     facts = [
-        f"{heading}: {labels.objects(key[1:] for key in keys[name])}"
+        f"{heading.format(verb=upgrade.verb)}: {labels.objects(key[1:] for key in keys[name])}"
         for name, heading in HELM_HEADINGS.items()
         if keys[name]
     ]
-    notable = (hook for hook in hooks if labels.every_line or _is_notable(hook))
+    notable = (hook for hook in hooks if labels.every_line or _is_notable(hook, upgrade))
     for event, group in grouped(notable, lambda hook: hook.event).items():
         facts.append(f"{event} hooks: {labels.listed([*map(_hook_text, group)])}")
     not_deleted = keys.pop("notDeleted")
@@ -63,7 +63,7 @@ def helm_report(cluster: Cluster, applied: AppliedRelease, labels: Labels) -> He
 
 
 def _warnings(cluster: Cluster, applied: AppliedRelease, labels: Labels) -> Iterator[str]:
-    install, upgrade = noted(cluster.trace, Operation)
+    *old, upgrade = noted(cluster.trace, Operation)
     plan = applied.release.helm
     assert plan is not None
     for key in upgrade.forced:
@@ -72,7 +72,7 @@ def _warnings(cluster: Cluster, applied: AppliedRelease, labels: Labels) -> Iter
             "rest of the run assumes --force-conflicts"
         )
     yield from (obstacle.text for obstacle in plan.obstacles if not obstacle.certain)
-    if error := abridged(install.error):
+    if old and (error := abridged(old[0].error)):
         yield f"the old manifests were installed although their {error}"
     remaining = {key_of(service) for service in cluster.objects(Service, namespace="")}
     gone = (key[1:] for key in upgrade.deleted if key not in remaining)
@@ -109,13 +109,13 @@ def unfinished_installation(cluster: Cluster) -> list[str]:
     return [
         f"{helm_status(operation)}, so the upgrade has not started"
         for operation in noted(cluster.trace, Operation)
-        if operation.verb == "install" and operation.ended is None
+        if operation.is_old and operation.ended is None
     ]
 
 
-def _is_notable(hook: Hook) -> bool:
+def _is_notable(hook: Hook, upgrade: Operation) -> bool:
     """Return whether a hook has not succeeded, or has run a pod in the upgrade."""
-    runs_a_pod = hook.key[1] in ("Job", "Pod") and hook.event.endswith("upgrade")
+    runs_a_pod = hook.key[1] in ("Job", "Pod") and hook.event.endswith(upgrade.verb)
     return runs_a_pod or hook.state != "succeeded"
 
 

@@ -99,7 +99,7 @@ class Upgrade:
         new = [
             obj
             for obj, d in release.items
-            if not (release.helm and is_hook(d)) or runs_at(d, "pre-upgrade", "post-upgrade")
+            if not (release.helm and is_hook(d)) or runs_at(d, *release.helm.events)
         ]
         untyped = [obj for obj in old if isinstance(obj, Inert)]
         self.old = Version(objects_before_upgrade(cluster), untyped, old)

@@ -24,7 +24,7 @@ from kcm_lite.whatif.inputs.rendered import source_folder
 _INSTALL = "pre-install", "post-install"
 
 
-def unknown_kinds(old: Sequence[Item], new: Sequence[Item]) -> Iterator[Obstacle]:
+def unknown_kinds(old: Sequence[Item], new: Sequence[Item], verb: str) -> Iterator[Obstacle]:
     """Yield a custom resource of each kind or version that the upgrade itself introduces."""
     known = {*_served(old), *(key_of(obj)[:2] for obj, _ in old)}
     added = {kind: crd for kind, crd in _served(new).items() if kind not in known}
@@ -32,10 +32,11 @@ def unknown_kinds(old: Sequence[Item], new: Sequence[Item]) -> Iterator[Obstacle
     complete = bool(_served(old)) or not any(is_export(d.raw) for _, d in old)
     for obj, document in new:
         key = api_version, kind, _, name = key_of(obj)
-        if (crd := added.get((api_version, kind))) is None:
+        crd = added.get((api_version, kind))
+        if crd is None or (verb == "install" and source_folder(crd) == "crds"):
             continue
         if is_hook(document) and (
-            runs_at(crd, "pre-upgrade") or not runs_at(document, "pre-upgrade")
+            runs_at(crd, f"pre-{verb}") or not runs_at(document, f"pre-{verb}")
         ):
             continue  # Helm looks up the kind of a hook only when it runs
         del added[api_version, kind]
@@ -51,6 +52,18 @@ def unknown_kinds(old: Sequence[Item], new: Sequence[Item]) -> Iterator[Obstacle
                 "install does that, and only for the chart's crds directory"
             )
         yield Obstacle(key, text, certain)
+
+
+def changed_crds(old: Sequence[Item], new: Sequence[Item]) -> Iterator[Obstacle]:
+    """Yield the changed documents of a crds directory, which their users apply in another way."""
+    before = {key_of(obj): d.raw for obj, d in old if source_folder(d) == "crds"}
+    for obj, d in new:
+        if source_folder(d) == "crds" and before.get(key := key_of(obj), d.raw) != d.raw:
+            text = (
+                f"Helm does not update {key[1]}/{key[3]}, so the run assumes that this CRD is "
+                "applied first; only helm install applies the chart's crds directory"
+            )
+            yield Obstacle(key, text, certain=False)
 
 
 def _served(items: Sequence[Item]) -> dict[tuple[str, str], Document]:

@@ -107,10 +107,11 @@ def _upgrade(sources: Sources, existing: Existing, options: Options) -> Release:
         sources.scenario,
         sources.namespace,
     )
+    verb = "install" if sources.is_first_install else "upgrade"
     if sources.uses_helm:
-        return with_helm(release, existing.items, server_side=sources.tool == "helm")
+        return with_helm(release, existing.items, verb, server_side=sources.tool == "helm")
     if not options.apply_with:
-        check_tool_is_clear(release, existing.items)
+        check_tool_is_clear(release, existing.items, verb)
     return release
 
 

@@ -6,7 +6,7 @@ their ``templates`` or ``crds`` folder.
 
 import re
 from bisect import bisect_left
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from functools import lru_cache
 
 from kcm_lite.api.codec.yaml import Document
@@ -57,12 +57,6 @@ def source_chart(document: Document) -> str:
     """Return the top-level chart that a document's comment names, or an empty string."""
     comment = _comment_of(document)
     return (comment and comment["chart"]) or ""
-
-
-def upgraded_charts(old: Iterable[Document], new: Iterable[Document]) -> set[str]:
-    """Return the old charts that the new version names too, or all of them, as after a rename."""
-    charts = {source_chart(document) for document in old if source_folder(document)}
-    return charts.intersection(filter(None, map(source_chart, new))) or charts
 
 
 def default_tool(documents: Sequence[Document]) -> str:

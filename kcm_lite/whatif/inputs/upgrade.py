@@ -1,6 +1,6 @@
 """Relate the manifests of ``--apply`` to those that are already running."""
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
@@ -11,7 +11,6 @@ from kcm_lite.api.meta import Object
 from kcm_lite.api.objects.paths import value_at
 from kcm_lite.api.validation.content import is_dns1123_label
 from kcm_lite.sim.actions.helm import (
-    CONTENTS,
     annotations_of,
     install_rank,
     is_hook,
@@ -45,16 +44,23 @@ from kcm_lite.sim.manifests.reading import (
 )
 from kcm_lite.sim.manifests.rejections import QUOTE
 from kcm_lite.sim.scenario.parse import Scenario
-from kcm_lite.whatif.inputs.helmchecks import already_unnamed, unknown_kinds, unowned_namespaces
+from kcm_lite.whatif.inputs.helmchecks import (
+    already_unnamed,
+    changed_crds,
+    unknown_kinds,
+    unowned_namespaces,
+)
 from kcm_lite.whatif.inputs.rendered import (
     POST_RENDERED,
     source_chart,
     source_folder,
-    upgraded_charts,
 )
 
 NOT_RELEASED = {"Node", "Event"}
 """Kinds that describe the cluster, so nobody expects them in the new manifests."""
+
+INSTANCE = "app.kubernetes.io/instance"
+"""The label in which most charts name their release."""
 
 ARGO_CD = {"argocd.argoproj.io/hook", "argocd.argoproj.io/sync-wave"}
 
@@ -122,7 +128,9 @@ def read_upgrade(
     return replace(release, notes=notes, omitted=tuple(omitted))
 
 
-def with_helm(release: Release, running: Sequence[Item], *, server_side: bool) -> Release:
+def with_helm(
+    release: Release, running: Sequence[Item], verb: str, *, server_side: bool
+) -> Release:
     """Return a release that Helm applies, given the old objects and hooks.
 
     The old objects can include other releases, and objects that Helm does not manage.
@@ -142,6 +150,7 @@ def with_helm(release: Release, running: Sequence[Item], *, server_side: bool) -
             )
             break
     removed = [key for key in members if key not in new and key[3] and key[1] not in NOT_RELEASED]
+    removed = [key for key in removed if source_folder(members[key][1]) != "crds"]
     # An export such as that of "kubectl get all" says nothing about the kinds that it leaves out.
     exported = {d.raw["kind"] for _, d in running if is_export(d.raw)}
     plan = HelmPlan(
@@ -153,23 +162,25 @@ def with_helm(release: Release, running: Sequence[Item], *, server_side: bool) -
         removed=tuple(map(key_of, sorted((members[key][0] for key in removed), key=install_rank))),
         absent=tuple(o for o in release.objects if not exported or key_of(o)[1] in exported),
         obstacles=(
-            *unknown_kinds(running, release.items),
+            *unknown_kinds(running, release.items, verb),
+            *changed_crds(running, release.items),
             *unowned_namespaces(running, release.items),
             *already_unnamed(running, server_side=server_side),
         ),
+        verb=verb,
     )
     if idle := [
         f"{key_of(obj)[1]}/{key_of(obj)[3]} ({annotations_of(d)[HELM_HOOK]})"
         for obj, d in release.items
-        if is_hook(d) and not runs_at(d, "pre-upgrade", "post-upgrade")
+        if is_hook(d) and not runs_at(d, *plan.events)
     ]:
-        notes += (f"hooks that helm upgrade does not run: {', '.join(idle)}",)
+        notes += (f"hooks that helm {verb} does not run: {', '.join(idle)}",)
     if exported:
         notes += (
             "an export does not contain Helm's previous manifests, so they are assumed to be the "
             "exported objects without the fields that the cluster usually sets, such as replicas",
         )
-    others = tuple(key for key in release.omitted if key in old and key not in members)
+    others = tuple(key for key in release.omitted if key in old and key not in removed)
     return replace(release, notes=notes, omitted=others, helm=plan)
 
 
@@ -201,7 +212,7 @@ def _charts_of_release(running: Sequence[Item], new: Release) -> set[str]:
 
     After kustomize or a post-renderer, the comments that remain belong to hooks or other charts.
     """
-    charts = upgraded_charts((d for _, d in running if not is_export(d.raw)), new.documents)
+    charts = _upgraded_charts(running, new)
     old = {_identity(obj): d for obj, d in running if not is_hook(d)}
     with_objects = charts & {source_chart(d) for d in old.values() if source_folder(d)}
     if with_objects.intersection(filter(None, map(source_chart, new.documents))):
@@ -217,26 +228,61 @@ def _charts_of_release(running: Sequence[Item], new: Release) -> set[str]:
     return set() if shared and not any(map(source_folder, shared)) else charts
 
 
-def check_tool_is_clear(release: Release, running: Sequence[Item]) -> None:
-    """Ask for ``--apply-with`` if only some documents are rendered, and Helm would destroy data.
+def _upgraded_charts(running: Sequence[Item], new: Release) -> set[str]:
+    """Return the old charts that the new version names too, or has renamed or replaced."""
+    before = _traits_by_chart(item for item in running if not is_export(item[1].raw))
+    after = _traits_by_chart(item for item in new.items if source_chart(item[1]))
+    named = before.keys() & after.keys()
+    former = [{old for old in before if before[old] & after[name]} for name in after.keys() - named]
+    if named or (former and all(former)):
+        return named.union(*former)
+    return {*before}  # any of them may have been replaced
+
+
+def _traits_by_chart(items: Iterable[Item]) -> dict[str, set[Key | str]]:
+    """Return each chart's objects and release names, by which it is recognized after a rename."""
+    traits = defaultdict[str, set[Key | str]](set)
+    for obj, d in (item for item in items if source_folder(item[1])):
+        own = traits[source_chart(d)]
+        if source_folder(d) != "crds" and not is_hook(d):  # unrelated charts can share those
+            own.add(_identity(obj))
+        instance = (d.raw["metadata"].get("labels") or {}).get(INSTANCE)
+        if instance and instance != "release-name":  # the default of helm template
+            own.add(instance)
+    return traits
+
+
+def check_tool_is_clear(release: Release, running: Sequence[Item], verb: str) -> None:
+    """Ask for ``--apply-with`` if only some documents are rendered, and the tool matters.
 
     Raises:
-        BadInput: Helm would delete a PVC, a Namespace or a CRD that kubectl keeps.
+        BadInput: Helm would delete a rendered object, or run a hook after a change to a chart.
     """
-    if not any(map(source_folder, release.documents)):
+    for key, document, why in _steps_of_helm(release, running, verb):
+        text = (
+            f"{key[1]}/{key[3]} ({document.where}) {why}; only some new documents have a "
+            "# Source: comment, so pass --apply-with helm or --apply-with kubectl"
+        )
+        raise BadInput([Problem(UPGRADE, text)])
+
+
+def _steps_of_helm(
+    release: Release, running: Sequence[Item], verb: str
+) -> Iterator[tuple[Key, Document, str]]:
+    """Yield the rendered objects that Helm would delete or run, unlike kubectl."""
+    if not (rendered := [(obj, d) for obj, d in release.items if source_folder(d)]):
         return
-    omitted = {*release.omitted}
-    for obj, d in _in_release(running, release, None):
-        _, kind, _, name = key = _identity(obj)
-        is_deleted = key in omitted and not is_hook(d) and not is_kept(annotations_of(d))
-        # Helm never deletes the CRDs of a chart's crds folder.
-        if is_deleted and kind in CONTENTS and source_folder(d) not in ("", "crds"):
-            text = (
-                f"{kind}/{name} ({d.where}) has left the chart, so Helm would delete it, but "
-                "kubectl would keep it; only some new documents have a # Source: comment, "
-                "so pass --apply-with helm or --apply-with kubectl"
-            )
-            raise BadInput([Problem(UPGRADE, text)])
+    plan = with_helm(release, running, verb, server_side=False).helm
+    assert plan is not None
+    old, new = [d.raw for _, d in running], [d.raw for _, d in rendered]
+    for key in plan.removed:
+        d = plan.previous.get(key)
+        # An unchanged document can get another default namespace, and so another key.
+        if d and source_folder(d) and not is_kept(annotations_of(d)) and d.raw not in new:
+            yield key, d, "has left the chart, so Helm would delete it, but kubectl would keep it"
+    if any(raw not in old for raw in new):
+        why = "is a hook that Helm would run, but kubectl would apply it like any other object"
+        yield from ((key_of(obj), d, why) for obj, d in rendered if runs_at(d, *plan.events))
 
 
 def _upgraded_release(old: Mapping[Key, Item], new: Release) -> tuple[str, str] | None:
@@ -249,7 +295,7 @@ def _upgraded_release(old: Mapping[Key, Item], new: Release) -> tuple[str, str] 
     if len(releases := [*dict.fromkeys(owners.values())]) < 2:
         return next(iter(releases), None)
     labels = (d.raw["metadata"].get("labels") or {} for d in new.documents)
-    named = Counter(own.get("app.kubernetes.io/instance") for own in labels)
+    named = Counter(own.get(INSTANCE) for own in labels)
     shared = [obj for obj in new.objects if _identity(obj) in owners]
     objects = Counter(owners[_identity(obj)] for obj in shared)
     workloads = Counter(

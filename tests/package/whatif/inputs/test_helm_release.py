@@ -6,8 +6,17 @@ from pathlib import Path
 import pytest
 
 from kcm_lite import Cluster
-from tests.support.manifests import annotated, config_map, crd, deployment, helm_hook, manifest
-from tests.support.simulate import container, simulate
+from tests.support.manifests import (
+    annotated,
+    config_map,
+    crd,
+    deployment,
+    helm_hook,
+    job,
+    manifest,
+    widget,
+)
+from tests.support.simulate import container, edited, simulate
 
 pytestmark = pytest.mark.usefixtures("in_tmp_path")
 
@@ -21,6 +30,18 @@ PRIORITY = manifest("scheduling.k8s.io/v1", "PriorityClass", "high", value=10)
 
 def chart(name, *documents):
     return "".join(f"---\n# Source: {name}/templates/a.yaml\n{json.dumps(d)}\n" for d in documents)
+
+
+def crds(name, *documents):
+    return chart(name, *documents).replace("/templates/", "/crds/")
+
+
+def task(event, command="true"):
+    return helm_hook(container(job(), command=[command]), event)
+
+
+def labeled(raw, release):
+    return edited(raw, "metadata", labels={"app.kubernetes.io/instance": release})
 
 
 def plain(*documents):
@@ -101,7 +122,7 @@ def test_a_document_inherits_the_comment_across_separators(gap):
 
 
 def test_a_document_does_not_inherit_the_comment_across_another_one():
-    report = check(chart("shop", WEB, config_map()), chart("shop", WEB) + plain(PRIORITY))
+    report = check(chart("shop", WEB), chart("shop", WEB) + plain(PRIORITY))
     assert report.code == 0 and "helm" not in report.data["changes"][0]
 
 
@@ -136,8 +157,8 @@ def test_a_chart_can_be_the_background_of_plain_manifests():
 
 
 def test_mixed_input_runs_if_a_crd_leaves_the_crds_folder():
-    crds = chart("shop", crd("shop", {})).replace("/templates/", "/crds/")
-    assert check(crds + chart("shop", WEB), chart("shop", WEB) + plain(PRIORITY)).code == 0
+    old = crds("shop", crd("shop", {})) + chart("shop", WEB)
+    assert check(old, chart("shop", WEB) + plain(PRIORITY)).code == 0
 
 
 def test_a_post_renderer_can_leave_the_comment_only_on_hooks():
@@ -194,3 +215,127 @@ def test_a_renamed_chart_cannot_take_over_a_quota():
     new = chart("store", deployment(1, "store"), QUOTA)
     report = check(chart("shop", WEB, CLAIM) + plain(QUOTA), new)
     assert report.code == 1 and "invalid ownership metadata" in report.out
+
+
+def test_mixed_input_needs_the_tool_if_any_rendered_object_leaves():
+    report = check(chart("shop", WEB, config_map()), chart("shop", WEB) + plain(PRIORITY))
+    assert report.code == 2 and "ConfigMap/a (old.yaml: document 2" in report.err
+
+
+@pytest.mark.parametrize(
+    ("old", "event", "code"),
+    [
+        (chart("shop", WEB), "pre-upgrade", 2),
+        (chart("shop", WEB), "post-upgrade", 2),
+        (chart("shop", WEB), "pre-install", 0),
+        ("", "post-install", 2),
+        ("", "pre-upgrade", 0),
+    ],
+)
+def test_mixed_input_needs_the_tool_if_helm_would_run_a_hook(old, event, code):
+    report = check(old, chart("shop", WEB, task(event)) + plain(PRIORITY))
+    assert report.code == code
+    assert ("Job/batch (new.yaml: document 2" in report.err) == bool(code)
+
+
+def test_an_unchanged_hook_needs_the_tool_only_if_its_chart_changes():
+    hook = task("pre-upgrade")
+    unnamed = [edited(hook, "metadata", name="", generateName=name) for name in ("a-", "b-")]
+    same = chart("shop", WEB, hook, *unnamed)
+    old = same + plain(PRIORITY, config_map(a="1"), CLAIM)
+    assert check(old, same + plain(PRIORITY, config_map(a="2"))).code == 0
+    assert check(old, chart("shop", deployment(2), hook, *unnamed) + plain(PRIORITY)).code == 2
+
+
+def test_a_plain_file_can_change_beside_a_chart_that_names_only_some_namespaces():
+    custom = edited(widget("shop"), "metadata", namespace="")
+    same = chart("shop", crd("shop", {}), edited(WEB, "metadata", namespace="shop"), custom)
+    assert check(same + plain(PRIORITY), same + plain(PRIORITY | {"description": "a"})).code == 0
+
+
+@pytest.mark.parametrize(
+    ("event", "code"), [("pre-install", 1), ("post-install", 1), ("pre-upgrade", 0)]
+)
+def test_a_first_install_runs_only_the_install_hooks(event, code):
+    report = check("", chart("shop", WEB, task(event, "false")), "--all")
+    assert report.code == code
+    assert f"helm install {'failed' if code else 'returned'} at" in report.out
+    assert "helm upgrade" not in report.out and report.out.count("helm install: started") == 1
+    hooks = report.data["changes"][0]["helm"]["hooks"]
+    assert [hook["event"] for hook in hooks] == [event] * code
+
+
+def test_a_first_install_can_end_during_its_hook():
+    report = check("", chart("shop", WEB, helm_hook(job(), "pre-install")), "--until", "31")
+    assert report.data["changes"][0]["helm"]["status"] == "pending-install"
+    assert "the install did not get that far" in report.out and "upgrade" not in report.out
+
+
+@pytest.mark.parametrize(
+    "resource", [widget("shop"), helm_hook(widget("shop"), "pre-install")], ids=["object", "hook"]
+)
+def test_a_first_install_starts_with_the_crds_folder(resource):
+    definition = crd("shop", {"x-kubernetes-preserve-unknown-fields": True})
+    report = check("", crds("shop", definition) + chart("shop", resource))
+    assert (report.code, report.data["changes"][0]["warnings"]) == (0, [])
+    assert "Widget/a" in report.out
+
+
+@pytest.mark.parametrize(("kept", "gone"), [([CLAIM], []), ([], ["PersistentVolumeClaim/data"])])
+def test_one_of_two_charts_can_be_renamed(kept, gone):
+    other = chart("web", WEB)
+    report = check(
+        other + chart("db", config_map(), CLAIM), other + chart("sql", config_map(), *kept)
+    )
+    assert (report.code, deleted(report)) == (len(gone), gone)
+
+
+def test_an_omitted_chart_stays_beside_a_renamed_one():
+    report = check(chart("shop", WEB) + chart("db", CLAIM), chart("store", WEB))
+    assert (report.code, deleted(report)) == (0, [])
+
+
+def test_if_no_name_matches_an_unknown_chart_may_replace_any_other():
+    new = chart("store", WEB) + chart("sql", config_map())
+    assert check(chart("shop", WEB) + chart("db", CLAIM), new).code == 1
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "gone"),
+    [
+        ("db", "db", ["PersistentVolumeClaim/data"]),
+        ("db", "cache", []),
+        ("release-name", "release-name", []),
+    ],
+)
+def test_one_of_two_charts_can_be_replaced_within_its_release(old, new, gone):
+    other = chart("web", WEB)
+    report = check(
+        other + chart("db", labeled(CLAIM, old)), other + chart("sql", labeled(config_map(), new))
+    )
+    assert (report.code, deleted(report)) == (len(gone), gone)
+
+
+def test_a_shared_crd_or_hook_does_not_make_a_rename():
+    def both(name):
+        return chart("web", WEB) + crds(name, crd("shop", {})) + chart(name, task("pre-install"))
+
+    report = check(both("db") + chart("db", CLAIM), both("cache"))
+    assert (report.code, deleted(report)) == (0, [])
+
+
+@pytest.mark.parametrize(("folder", "code"), [(crds, 0), (chart, 1)])
+def test_helm_deletes_a_crd_only_if_it_was_a_template(folder, code):
+    report = check(folder("shop", crd("shop", {})) + chart("shop", WEB), chart("shop", WEB))
+    assert (report.code, len(deleted(report))) == (code, code)
+    assert ("not a part of the release: CustomResourceDefinition/" in report.out) == (not code)
+
+
+@pytest.mark.parametrize(
+    ("folder", "schema", "warns"),
+    [(crds, {"description": "a"}, True), (crds, {}, False), (chart, {"description": "a"}, False)],
+)
+def test_a_change_in_the_crds_folder_is_applied_with_a_warning(folder, schema, warns):
+    report = check(folder("shop", crd("shop", {})), folder("shop", crd("shop", schema)))
+    assert (report.code, "crds directory" in report.out) == (0, warns)
+    assert (" changed: CustomResourceDefinition/" in report.out) == bool(schema)
