@@ -1,5 +1,6 @@
 """Relate the manifests of ``--apply`` to those that are already running."""
 
+import json
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -274,15 +275,20 @@ def _steps_of_helm(
         return
     plan = with_helm(release, running, verb, server_side=False).helm
     assert plan is not None
-    old, new = [d.raw for _, d in running], [d.raw for _, d in rendered]
+    old, new = {_content(d) for _, d in running}, {_content(d) for _, d in rendered}
     for key in plan.removed:
         d = plan.previous.get(key)
         # An unchanged document can get another default namespace, and so another key.
-        if d and source_folder(d) and not is_kept(annotations_of(d)) and d.raw not in new:
+        if d and source_folder(d) and not is_kept(annotations_of(d)) and _content(d) not in new:
             yield key, d, "has left the chart, so Helm would delete it, but kubectl would keep it"
-    if any(raw not in old for raw in new):
+    if new - old:
         why = "is a hook that Helm would run, but kubectl would apply it like any other object"
         yield from ((key_of(obj), d, why) for obj, d in rendered if runs_at(d, *plan.events))
+
+
+def _content(document: Document) -> str:
+    """Return a string that is equal for equal documents, whatever the order of their keys."""
+    return json.dumps(document.raw, sort_keys=True)
 
 
 def _upgraded_release(old: Mapping[Key, Item], new: Release) -> tuple[str, str] | None:

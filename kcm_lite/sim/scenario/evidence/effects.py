@@ -58,7 +58,8 @@ def _mistaken_actions(cluster: Cluster, scenario: Scenario) -> Iterator[Outcome]
     for refusal in cluster.trace.of(Refusal):
         step = steps.get(refusal.where)
         is_mistake = refusal.code in (BadRequest.code, Invalid.code) or refusal._is_unsupported
-        reason = step and (_unknown_target(vocabulary, step) or refusal.text * is_mistake)
+        mistake = refusal.text if is_mistake else ""
+        reason = step and (_unknown_target(vocabulary, step) or mistake)
         if reason and not any(_expects(cluster, each, refusal) for each in scenario.expect):
             remedy = "correct the action, or expect its rejection with a refused assertion"
             text = f"{refusal.action} at {stamp(refusal.t)}"
