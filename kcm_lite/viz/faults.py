@@ -308,7 +308,7 @@ def healing(run: Run, calm: Run, subject: str) -> Healing:
     missing = max(int(behind.max()), 0)
     texts: dict[str, list[float]] = {}
     for note in run.cluster.trace.of(Note, source="fault"):
-        if not note.text.endswith(" ended"):
+        if not note.data.get("is_undone"):
             texts.setdefault(note.text, []).append(note.t)
     writes = run.cluster.transport.writes
     return Healing(

@@ -71,7 +71,11 @@ class ActiveFault:
         return plan
 
     def note(self, text: str, **data: Any) -> None:
-        """Add a note to the trace. Pass ``over=True`` if it marks the end of the fault."""
+        """Add a note to the trace.
+
+        Pass ``over=True`` if it marks the end of the fault, and also ``is_undone=True`` if that is
+        all that it says, so that a summary can leave it out.
+        """
         data = {"fault": self.fault.fault, "number": self.number, **data}
         self.cluster.trace.write(Note(self.cluster.now, SOURCE, text, data))
 
@@ -147,7 +151,7 @@ def _end(active: ActiveFault) -> None:
     undo, active.undo = active.undo, None
     if undo is not None:
         undo()
-        active.note(f"{active.fault.fault} ended", over=True)
+        active.note(f"{active.fault.fault} ended", over=True, is_undone=True)
 
 
 def _recover(cluster: FaultTarget, fault: faults.Fault) -> None:
