@@ -158,7 +158,7 @@ def _recover(cluster: FaultTarget, fault: faults.Fault) -> None:
     """Repair the effects that outlast a fault."""
     match fault:
         case faults.CrashManager() | faults.LoseLease() | faults.StaleCache():
-            cluster.manager._stop(cluster.manager.processes)
+            cluster.manager.terminate(cluster.manager.processes)
             cluster.manager.start()
         case faults.WatchLag() | faults.StallWatch() | faults.Latency():
             # Later events would wait behind those that are already delayed.
@@ -309,7 +309,7 @@ def stall_watch(harm: ActiveFault, fault: faults.StallWatch, rng: Random, end: E
     which = "open watches" if fault.open_only else "watches"
     harm.note(f"{which} {format_resource(fault.resource)} are stalled{format_end(end)}")
     if fault.open_only:
-        harm.fired = harm.cluster.transport._stall_watches(matches, end) > 0
+        harm.fired = harm.cluster.transport.stall_watches(matches, end) > 0
         return lambda: None  # the watches resume by themselves, but the trace must show the end
     return add_rule(harm.cluster.transport.watch_times, held)
 
@@ -366,24 +366,24 @@ def crash_manager(harm: ActiveFault, fault: faults.CrashManager, rng: Random, en
     delay = fault.restart_after
     restarts = "" if delay is None else f", a new one starts in {delay:g} s"
     harm.note(f"the manager crashes{restarts}", writes=harm.cluster.transport.writes)
-    manager._plan_restart(harm)
-    manager._stop(manager.processes)
+    manager.plan_restart(harm)
+    manager.terminate(manager.processes)
     if delay is not None:
         harm.later(delay, _restart_if_planned, harm)
 
 
 def _restart_if_planned(harm: ActiveFault) -> None:
-    if harm.cluster.manager._has_restart(harm):
+    if harm.cluster.manager.has_restart(harm):
         restart(harm)
 
 
 def restart(harm: ActiveFault) -> None:
     """Start each program that a crash has stopped, unless it is already running."""
     manager = harm.cluster.manager
-    down = [old for old in manager._take_restart(harm) if not manager._has_successor(old)]
+    down = [old for old in manager.take_restart(harm) if not manager.has_successor(old)]
     if down:
         harm.note("the manager starts", over=True)
-        manager._start_successors(down)
+        manager.start_successors(down)
     elif not manager.alive:  # the caller has killed the manager itself
         harm.note("the manager starts", over=True)
         manager.start()
@@ -396,17 +396,17 @@ def lose_lease(harm: ActiveFault, fault: faults.LoseLease, rng: Random, end: End
         harm.note("lease loss skipped: no manager is running")
         return
     old, overlaps = manager.processes, fault.overlap > 0
-    manager._plan_restart(harm)
+    manager.plan_restart(harm)
 
     def stop() -> None:
         harm.note("the manager that lost its lease exits", over=overlaps)
-        manager._stop(old)
+        manager.terminate(old)
 
     def take_over() -> None:
-        if planned := manager._take_restart(harm):
+        if planned := manager.take_restart(harm):
             harm.note("another manager becomes the leader", over=not overlaps)
             running = [process for process in planned if process.alive]
-            manager._start_successors(running or planned)
+            manager.start_successors(running or planned)
 
     later = fault.taken_over_after
     harm.note(f"the manager loses its lease; another one takes over in {later:g} s")

@@ -289,22 +289,23 @@ class ManagerProcess:
         self.lives += 1
         self.build(process, trace, self.lives - 1)
 
-    def _start_successors(self, old: list[Process]) -> None:
+    def start_successors(self, old: list[Process]) -> None:
         """Start one process for each program that the old processes ran. Here, there is one."""
         self.start()
 
-    def _has_successor(self, old: Process) -> bool:
+    def has_successor(self, old: Process) -> bool:
         """Return whether the program of a killed process is running again."""
         return self.alive
 
-    def _plan_restart(self, fault: object) -> None:
+    def plan_restart(self, fault: object) -> None:
         """Record that a fault is going to replace the processes that are running now."""
         self._restarts[fault] = self.processes
 
-    def _has_restart(self, fault: object) -> bool:
+    def has_restart(self, fault: object) -> bool:
+        """Return whether a fault has processes that it has yet to replace."""
         return bool(self._restarts.get(fault))
 
-    def _take_restart(self, fault: object) -> list[Process]:
+    def take_restart(self, fault: object) -> list[Process]:
         """Return the processes that a fault has yet to replace, and forget them."""
         return self._restarts.pop(fault, [])
 
@@ -319,9 +320,9 @@ class ManagerProcess:
         killed = self.processes if which is None else list(which)
         for planned in self._restarts.values():
             planned[:] = [process for process in planned if process not in killed]
-        self._stop(killed)
+        self.terminate(killed)
 
-    def _stop(self, which: Collection[Process]) -> None:
+    def terminate(self, which: Collection[Process]) -> None:
         """Stop processes that crash or exit, which a fault can still replace."""
         for process in which:
             if process in self._traces:

@@ -220,12 +220,12 @@ class FaultyWire(InMemoryTransport):
         others = sum(wire.break_watches(which, expired=expired) for wire in self.beside)
         return len(broken) + others
 
-    def _stall_watches(self, which: WatchRule, until: float) -> int:
+    def stall_watches(self, which: WatchRule, until: float) -> int:
         """Hold back the events of the matching open watches, and return how many there are."""
         stalled = [w for w, kind in self._open.items() if w.ended is None and which(kind)]
         for watch in stalled:
             self.hold(watch, max(until, self._held.get(watch, until)))
-        return len(stalled) + sum(wire._stall_watches(which, until) for wire in self.beside)
+        return len(stalled) + sum(wire.stall_watches(which, until) for wire in self.beside)
 
     def hold(self, watch: Watch, until: float) -> None:
         """Hold back a watch's events until the given time."""

@@ -113,6 +113,6 @@ class ManagedCluster(Cluster):
         if process.alive:
             latest = process is self.manager.processes[-1]
             self.manager.note(f"exit {code}: {why}")
-            self.manager._stop([process])
+            self.manager.terminate([process])
             if latest:
                 self._on_exit(code, why)

@@ -181,7 +181,7 @@ class Sandbox(Cluster):
     def _start_process(self, program: Program, process: Process, earlier: int) -> None:
         async def live() -> None:
             await self._run(main, process, f"manager-{earlier + 1}")
-            self.manager._stop([process])
+            self.manager.terminate([process])
 
         def main(connection: Connection) -> Awaitable[object]:
             return program.main(connection, *program.args)

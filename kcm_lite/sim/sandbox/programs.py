@@ -40,17 +40,20 @@ class Programs(ManagerProcess):
 
     def start(self) -> None:
         """Start one process for each distinct program that was running most recently."""
-        self._start_successors(self.processes or self._last_running)
+        self.start_successors(self.processes or self._last_running)
 
-    def _stop(self, which: Collection[Process]) -> None:
+    def terminate(self, which: Collection[Process]) -> None:
+        """Also remember which programs ran, so that `start` can run them again."""
         self._last_running = self.processes or self._last_running
-        super()._stop(which)
+        super().terminate(which)
 
-    def _start_successors(self, old: list[Process]) -> None:
+    def start_successors(self, old: list[Process]) -> None:
+        """Start one process for each distinct program of the old ones."""
         for program in _distinct(self._program_of[process] for process in old):
             self.add(program)
 
-    def _has_successor(self, old: Process) -> bool:
+    def has_successor(self, old: Process) -> bool:
+        """Return whether a replica of an old process's program is running."""
         running = (self._program_of[process] for process in self.processes)
         return any(_are_replicas(self._program_of[old], program) for program in running)
 
