@@ -75,12 +75,14 @@ def draw(
 
 
 def _by_chip(changes: Iterator[Change], hide: Callable[[str], str]) -> dict[str, Change]:
-    return {
-        chip_of(change): put(change[1], change[2], hide(change[3]), change[4])
-        if change[4:]
-        else change
-        for change in changes
-    }
+    return {chip_of(change): _hidden(change, hide) for change in changes}
+
+
+def _hidden(change: Change, hide: Callable[[str], str]) -> Change:
+    match change:
+        case "put", place, chip, text, tone:
+            return put(place, chip, hide(text), tone)
+    return change
 
 
 class Painter:
