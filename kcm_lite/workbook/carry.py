@@ -18,8 +18,7 @@ from kcm_lite.workbook.edits import lost_edits, rearranged_cells, replacements
 from kcm_lite.workbook.merge import lacks_changes, merge
 from kcm_lite.workbook.modules import Module, Statement, answer_in, assemble, defined_names, parse
 from kcm_lite.workbook.references import Name, reachable, references
-from kcm_lite.workbook.repeats import Edit as Texts
-from kcm_lite.workbook.repeats import is_repeated
+from kcm_lite.workbook.repeats import Rewrite, is_repeated
 from kcm_lite.workbook.shapes import is_same_code
 
 
@@ -46,7 +45,9 @@ class Edit:
     is_removed: bool = False
 
 
-def edits_in(edition: Edition, cells: Sequence[Cell], chapters: Collection[int]) -> Iterator[Edit]:
+def edits_since(
+    edition: Edition, cells: Sequence[Cell], chapters: Collection[int]
+) -> Iterator[Edit]:
     """Yield the differences between some chapters of an edition and the reader's cells of them."""
     original = {cell.id: cell for cell in edition.cells}
     book = [cell for cell in edition.cells if cell.chapter in chapters]
@@ -246,7 +247,7 @@ def _check_effects(edits: Sequence[Edit], cells: Sequence[Cell], target: Edition
                 helpers = [each for each in sorted(reachable([name], uses)) if each in after]
                 helpers = [each for each in helpers if after[each].cell.id == edit.cell.id]
                 texts = (_text_of(helpers, each) for each in (book, after))
-                if is_repeated(Texts(base, mine.text), Texts(*texts)):
+                if is_repeated(Rewrite(base, mine.text), Rewrite(*texts)):
                     continue
                 raise Obstacle(
                     f"You have edited {mine.name} in {edit.cell.filename}, but "

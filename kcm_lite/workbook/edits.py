@@ -21,7 +21,7 @@ from kcm_lite.workbook.modules import (
     replaced_by_answer,
     split_blank,
 )
-from kcm_lite.workbook.repeats import Edit, is_repeated
+from kcm_lite.workbook.repeats import Rewrite, is_repeated
 from kcm_lite.workbook.shapes import is_same_code
 
 
@@ -87,7 +87,7 @@ class Originals:
         # After *Start from my code*, the later version is a copy that the book does not have.
         original = "\n".join(base.text for base in bases if base) if bases[0] else before
         mine = "\n".join(part.text for part in parts)
-        return is_repeated(Edit(before, after), Edit(original, mine))
+        return is_repeated(Rewrite(before, after), Rewrite(original, mine))
 
     def downloaded(self, module: Module, statement: Statement) -> Statement:
         """Return what the package has in place of a definition: its last version, or an answer."""

@@ -19,7 +19,7 @@ from kcm_lite.workbook.edits import Originals
 from kcm_lite.workbook.merge import changes_to, merge
 from kcm_lite.workbook.modules import Module, Statement, assemble, parse
 from kcm_lite.workbook.placement import disturbs_new_lines, keeps_places
-from kcm_lite.workbook.repeats import Edit, is_repeated
+from kcm_lite.workbook.repeats import Rewrite, is_repeated
 
 
 @dataclass(frozen=True)
@@ -93,7 +93,7 @@ def repeat(
             if version is not downloaded:
                 continue
             result.lacking.append(version)
-            known = [Edit(texts[-1], start), Edit(texts[-1], mine.text)]
+            known = [Rewrite(texts[-1], start), Rewrite(texts[-1], mine.text)]
             # An answer can be above the edited cell, and then hides that cell's text for certain.
             is_later = cells.index(version.cell) > cells.index(edited)
             if is_later and not merged[version] and _has_other_edits(originals, version, known):
@@ -155,12 +155,14 @@ def _merged(
     return text
 
 
-def _has_other_edits(originals: Originals, version: Statement, known: Sequence[Edit]) -> bool:
+def _has_other_edits(originals: Originals, version: Statement, known: Sequence[Rewrite]) -> bool:
     """Return whether the reader has changed a version, or what it uses, beyond some edits."""
     for part in parse(version.cell):
         if part.name in {version.name, *version.uses} and originals.is_edited(part):
             base = originals.base_of(part)
-            if not (base and any(is_repeated(Edit(base.text, part.text), each) for each in known)):
+            if not (
+                base and any(is_repeated(Rewrite(base.text, part.text), each) for each in known)
+            ):
                 return True
     return False
 

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from difflib import SequenceMatcher
 
 from kcm_lite.workbook import editions
-from kcm_lite.workbook.carry import Obstacle, carry, edits_in
+from kcm_lite.workbook.carry import Obstacle, carry, edits_since
 from kcm_lite.workbook.cells import Cell, CellError, Json, source_of
 from kcm_lite.workbook.recognition import Reading, shape_of
 
@@ -33,7 +33,7 @@ def conflict_in(readings: Iterable[Reading]) -> list[str]:
         edit
         for reading in readings
         if reading.edition != current
-        for edit in edits_in(reading.edition, reading.code, [reading.chapter])
+        for edit in edits_since(reading.edition, reading.code, [reading.chapter])
     ]
     try:
         carry(edits, current.cells, current)

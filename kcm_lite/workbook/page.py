@@ -20,7 +20,7 @@ from kcm_lite.workbook.shapes import shape
 
 
 @dataclass(frozen=True)
-class Edit:
+class UnsavedEdit:
     """A cell that has run with another text than the saved one, and the ID of the cell above it."""
 
     id: str
@@ -41,7 +41,7 @@ class Page:
     def __init__(self, chapter: int, saved: Notebook) -> None:
         self.chapter, self.saved, self.cells = chapter, saved, list(saved.cells)
         self.position = ""
-        self.plain: dict[str, Edit] = {}
+        self.plain: dict[str, UnsavedEdit] = {}
         self._has_real_ids = self._has_assumed = False
         self._handles: dict[str, str] = {}
         # A cell keeps such an ID if it goes into a saved file, which the reader can load again.
@@ -147,7 +147,7 @@ class Page:
         below = self.position
         for earlier in self.plain.values():
             below = earlier.id if earlier.below == below else below
-        self.plain[key] = Edit(cell.id, cell.source, below)
+        self.plain[key] = UnsavedEdit(cell.id, cell.source, below)
 
     def _original_of(self, cell: Cell) -> Cell | None:
         """Return the cell that defines the same names, or else the one that defines any of them."""

@@ -14,7 +14,7 @@ from typing import NamedTuple
 TOKEN = re.compile(r"\w+|\S")
 
 
-class Edit(NamedTuple):
+class Rewrite(NamedTuple):
     """The book's text of a definition, and the reader's."""
 
     before: str
@@ -28,13 +28,13 @@ class _Change(NamedTuple):
     added: list[str]
 
 
-def is_repeated(edit: Edit, later: Edit) -> bool:
+def is_repeated(edit: Rewrite, later: Rewrite) -> bool:
     """Return whether the later version has every change of an edit."""
     changes = _changes(edit)
     return bool(changes) and all(_has_change(later, change, edit.before) for change in changes)
 
 
-def _has_change(later: Edit, change: _Change, original: str) -> bool:
+def _has_change(later: Rewrite, change: _Change, original: str) -> bool:
     if _has_lines(later, change, original):
         return True
     # If the book has rewritten the line, the reader can only change the same words in it.
@@ -42,7 +42,7 @@ def _has_change(later: Edit, change: _Change, original: str) -> bool:
     return is_rewritten and _words(change) in map(_words, _changes(later))
 
 
-def _has_lines(later: Edit, change: _Change, original: str) -> bool:
+def _has_lines(later: Rewrite, change: _Change, original: str) -> bool:
     """A line such as ``return`` can occur several times, so finding it is not always enough."""
     lines = _lines(later.after)
     changes = _changes(later)
@@ -60,7 +60,7 @@ def _has_lines(later: Edit, change: _Change, original: str) -> bool:
     return True
 
 
-def _changes(edit: Edit) -> list[_Change]:
+def _changes(edit: Rewrite) -> list[_Change]:
     before = [line.rstrip() for line in edit.before.split("\n") if line.strip()]
     after = [line.rstrip() for line in edit.after.split("\n") if line.strip()]
     changes = []

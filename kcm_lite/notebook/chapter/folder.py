@@ -14,7 +14,7 @@ from pathlib import Path
 from kcm_lite.notebook.chapter import blanks, unsaved
 from kcm_lite.notebook.updates import merging
 from kcm_lite.workbook import editions
-from kcm_lite.workbook.carry import Edit, edits_in
+from kcm_lite.workbook.carry import Edit, edits_since
 from kcm_lite.workbook.cells import (
     CHAPTERS,
     NOTEBOOKS,
@@ -186,7 +186,7 @@ class Folder:
         if set(edition_of.values()) != {current}:
             for edition in dict.fromkeys(edition_of.values()):
                 own = [n for n in CHAPTERS if edition_of[n] == edition]
-                edits += edits_in(edition, [c for n in own for c in cells[n]], own)
+                edits += edits_since(edition, [c for n in own for c in cells[n]], own)
             for chapter in chapters:
                 for cell in cells[chapter]:  # a merge would take such a cell for a removed one
                     check_directives(cell)

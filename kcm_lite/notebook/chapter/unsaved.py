@@ -31,7 +31,7 @@ import msgspec
 from kcm_lite.notebook.chapter import locks
 from kcm_lite.util.files import write_file
 from kcm_lite.workbook.cells import Cell
-from kcm_lite.workbook.page import Edit, Page, has_text, is_same_text
+from kcm_lite.workbook.page import Page, UnsavedEdit, has_text, is_same_text
 from kcm_lite.workbook.recognition import Notebook
 
 RECORDS = ".unsaved-edits"
@@ -56,7 +56,7 @@ class AsRun:
     """
 
     cells: Sequence[Cell]
-    left_out: Sequence[Edit] = ()
+    left_out: Sequence[UnsavedEdit] = ()
     problem: str = ""
     affects_package: bool = False
 
@@ -66,7 +66,7 @@ def records_folder(notebook: Path) -> Path:
     return Path(os.path.realpath(notebook)).with_name(RECORDS)
 
 
-def record(page: Page, edits: Sequence[Edit], kind: str = "") -> None:
+def record(page: Page, edits: Sequence[UnsavedEdit], kind: str = "") -> None:
     """Replace this kernel's record of a chapter, and remove the files of stopped kernels.
 
     Args:
@@ -127,7 +127,7 @@ def as_run(notebook: Notebook, page: Page | None, with_plain: bool = False) -> A
     name = notebook.path.name
     problem = ""
     affects_package = False
-    versions: defaultdict[str, list[Edit]] = defaultdict(list)
+    versions: defaultdict[str, list[UnsavedEdit]] = defaultdict(list)
     for path in paths:
         try:
             edits = _read(path)
@@ -150,26 +150,26 @@ def as_run(notebook: Notebook, page: Page | None, with_plain: bool = False) -> A
     return AsRun(_with_edits(chapter, notebook.cells, agreed), left_out, problem, affects_package)
 
 
-def recorded_edits(chapter: int, notebook: Path, with_plain: bool) -> Iterator[Edit]:
+def recorded_edits(chapter: int, notebook: Path, with_plain: bool) -> Iterator[UnsavedEdit]:
     """Yield the edits to any save of a file, for when that file can no longer be read."""
     for path in _records_of(chapter, notebook, with_plain):
         with suppress(OSError, msgspec.DecodeError):
             yield from _read(path)
 
 
-def edits_in(cells: Sequence[Cell], saved: Notebook) -> list[Edit]:
+def edits_in(cells: Sequence[Cell], saved: Notebook) -> list[UnsavedEdit]:
     """Return the cells that differ from the saved ones, in their order."""
     originals = {cell.id: cell for cell in saved.cells}
     edits = []
     below = ""
     for cell in cells:
         if cell.id not in originals or not has_text(originals[cell.id], cell.source):
-            edits.append(Edit(cell.id, cell.source, below))
+            edits.append(UnsavedEdit(cell.id, cell.source, below))
         below = cell.id
     return edits
 
 
-def _with_edits(chapter: int, original: Iterable[Cell], edits: Iterable[Edit]) -> list[Cell]:
+def _with_edits(chapter: int, original: Iterable[Cell], edits: Iterable[UnsavedEdit]) -> list[Cell]:
     cells = list(original)
     for edit in edits:
         positions = {"": -1} | {cell.id: index for index, cell in enumerate(cells)}
@@ -197,9 +197,9 @@ def _write(path: Path, content: bytes, notebook: Path) -> None:
     path.chmod(mode)
 
 
-def _read(path: Path) -> list[Edit]:
+def _read(path: Path) -> list[UnsavedEdit]:
     try:
-        return msgspec.json.decode(path.read_bytes(), type=list[Edit])
+        return msgspec.json.decode(path.read_bytes(), type=list[UnsavedEdit])
     except FileNotFoundError:  # its kernel has just removed it
         return []
 

@@ -13,7 +13,7 @@ from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.workbook import images, transfer
 from kcm_lite.workbook.cells import CHAPTERS, FOLDER, Cell, CellError, Json, unknown_chapters
 from kcm_lite.workbook.outputs import file_without_outputs, without_outputs
-from kcm_lite.workbook.page import Edit, Page
+from kcm_lite.workbook.page import Page, UnsavedEdit
 from kcm_lite.workbook.recognition import Notebook
 from kcm_lite.workbook.saves import saved_content
 from kcm_lite.workbook.transfer import UNUSED_ANSWERS
@@ -90,7 +90,7 @@ def _files_of_unreadable(
     return files | chapter_files
 
 
-def _texts(chapter: int, edits: Iterable[Edit]) -> Files:
+def _texts(chapter: int, edits: Iterable[UnsavedEdit]) -> Files:
     files = {}
     for number, edit in enumerate(edits, 1):
         cell = re.sub(r"[^\w-]", "_", edit.id)

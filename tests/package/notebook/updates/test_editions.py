@@ -20,7 +20,7 @@ from kcm_lite.notebook.package import loading as package
 from kcm_lite.notebook.package import toolkit
 from kcm_lite.notebook.updates import lease_guard
 from kcm_lite.workbook import editions, loading, transfer
-from kcm_lite.workbook.carry import Obstacle, carry, edits_in
+from kcm_lite.workbook.carry import Obstacle, carry, edits_since
 from kcm_lite.workbook.cells import CHAPTERS, FOLDER, NOTEBOOKS, Cell, CellError, read_cells
 from kcm_lite.workbook.editions import Edition
 from kcm_lite.workbook.merge import merge
@@ -111,7 +111,7 @@ NEW = [OLD[0], OLD[3], replace(OLD[2], chapter=2), exported("e", "A = 2", chapte
 
 def carried(cells, start=NEW):
     """Carry a version of `OLD` to `NEW`, which drops b, moves c and replaces A."""
-    edits = list(edits_in(Edition("old", OLD), cells, CHAPTERS))
+    edits = list(edits_since(Edition("old", OLD), cells, CHAPTERS))
     return " ".join(f"{c.id}{c.chapter}" for c in carry(edits, start, Edition("new", NEW))[0])
 
 
@@ -164,7 +164,7 @@ OTHER_CALLS = [
 
 def with_other_calls(cell_id, old, new):
     cells = [replace(c, source=c.source.replace(old, new)) if c.id == cell_id else c for c in CALLS]
-    (edit,) = edits_in(Edition("old", CALLS), cells, CHAPTERS)
+    (edit,) = edits_since(Edition("old", CALLS), cells, CHAPTERS)
     return carry([edit], OTHER_CALLS, Edition("new", OTHER_CALLS))[0]
 
 
