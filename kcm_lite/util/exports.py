@@ -17,8 +17,10 @@ def lazy_exports(
 ) -> tuple[list[str], Callable[[str], object], Callable[[], set[str]]]:
     """Return ``__all__``, ``__getattr__`` and ``__dir__`` for a package and its submodules."""
     module = sys.modules[package]
-    with open(os.path.join(module.__path__[0], "__init__.pyi"), encoding="utf-8") as stub:
-        imports = re.findall(r"^from (\S+) import \(?\s*(\w+) as", stub.read(), re.MULTILINE)
+    # The loader also reads from a ZIP file, and importlib.resources would slow down the import.
+    path = os.path.join(module.__path__[0], "__init__.pyi")
+    stub = vars(module)["__spec__"].loader.get_data(path).decode()
+    imports = re.findall(r"^from (\S+) import \(?\s*(\w+) as", stub, re.MULTILINE)
     sources = {name: source for source, name in imports if name not in submodules}
 
     def lookup(name: str) -> object:

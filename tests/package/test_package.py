@@ -1,6 +1,7 @@
 """The face of the package: what ``import kcm_lite`` gives and costs, and what ships with it."""
 
 import ast
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -57,6 +58,19 @@ def test_the_first_name_loads_only_what_it_needs() -> None:
     rooms = {name.split(".")[1] for name in loaded if name.startswith("kcm_lite.")}
     assert not rooms & {"apiserver", "controllers", "manager", "sim", "viz"}
     assert not {"yaml", "pandas", "plotly"} & {*loaded}
+
+
+@pytest.mark.slow
+def test_the_package_runs_from_a_zip_file(tmp_path) -> None:
+    archive = shutil.make_archive(tmp_path / "library", "zip", ROOT, "kcm_lite")
+    program = f"""\
+import sys; sys.path.insert(0, {archive!r})
+import kcm_lite
+with kcm_lite.Cluster() as cluster:
+    cluster.apply(kcm_lite.workload("Deployment", "web", replicas=2))
+    cluster.wait("deployment/web")
+    print(cluster.created("pods"), kcm_lite.__file__)"""
+    assert python(program, "-I").startswith(f"2 {archive}")
 
 
 def test_the_package_is_the_command() -> None:

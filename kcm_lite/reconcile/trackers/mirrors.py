@@ -9,6 +9,7 @@ only saves the time to parse a file that has not changed at all.
 
 import json
 from functools import cache
+from importlib.resources import files
 from pathlib import Path
 
 from kcm_lite.reconcile.trackers.digests import code_digest, file_digest
@@ -18,7 +19,9 @@ RECORD = Path(__file__).with_suffix(".json")
 PRECOMPUTED = RECORD.with_name("changed.txt")
 """The result of `changed_modules`. Only the browser has this file, because it has no sources."""
 
-MIRRORED: dict[str, dict[str, str]] = json.loads(RECORD.read_bytes())
+MIRRORED: dict[str, dict[str, str]] = json.loads(
+    files(__spec__.parent).joinpath(RECORD.name).read_bytes()
+)
 
 
 def has_changed(module: str, digests: str) -> bool:
