@@ -63,7 +63,7 @@ def _too_long(value: str, limit: int) -> bool:
 
 
 @lru_cache(4096)
-def is_dns1123_label(value: str) -> list[str]:
+def is_dns1123_label(value: str) -> tuple[str, ...]:
     """Check an RFC 1123 DNS label, as used for namespace, container and host names."""
     errs = [max_len_message(63)] if _too_long(value, 63) else []
     if not _label_re.fullmatch(value):
@@ -71,7 +71,7 @@ def is_dns1123_label(value: str) -> list[str]:
             errs.append("must not contain dots")
         else:
             errs.append(regex_message(_LABEL_MESSAGE, _LABEL, "my-name", "123-abc"))
-    return errs
+    return tuple(errs)
 
 
 def is_dns1123_subdomain(value: str, unit: str = "characters") -> list[str]:
@@ -83,15 +83,15 @@ def is_dns1123_subdomain(value: str, unit: str = "characters") -> list[str]:
 
 
 @lru_cache(4096)
-def is_qualified_name(value: str) -> list[str]:
+def is_qualified_name(value: str) -> tuple[str, ...]:
     """Check a label key: a name with an optional DNS prefix and slash (``IsLabelKey``)."""
     name_message = regex_message(_KEY_MESSAGE, _KEY, "MyName", "my.name", "123-abc")
     parts = value.split("/")
     if len(parts) > 2:
-        return [
+        return (
             f"a valid label key {name_message} with an optional DNS subdomain prefix and '/'"
-            " (e.g. 'example.com/MyName')"
-        ]
+            " (e.g. 'example.com/MyName')",
+        )
     errs = []
     name = parts[-1]
     if len(parts) == 2:
@@ -106,16 +106,16 @@ def is_qualified_name(value: str) -> list[str]:
         errs.append(f"name part {max_len_message(63, 'bytes')}")
     if not _key_re.fullmatch(name):
         errs.append(f"name part {name_message}")
-    return errs
+    return tuple(errs)
 
 
 @lru_cache(4096)
-def is_label_value(value: str) -> list[str]:
+def is_label_value(value: str) -> tuple[str, ...]:
     """Check a label value, which is either empty or in the format of an unprefixed label key."""
     errs = [max_len_message(63, "bytes")] if _too_long(value, 63) else []
     if not _value_re.fullmatch(value):
         errs.append(regex_message(_VALUE_MESSAGE, _VALUE, "MyValue", "my_value", "12345"))
-    return errs
+    return tuple(errs)
 
 
 def is_valid_percent(value: str) -> list[str]:

@@ -3,7 +3,7 @@
 See: k8s.io/apimachinery ``pkg/api/validation`` and ``apis/meta/v1/validation``.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from typing import Any
 
@@ -27,7 +27,7 @@ from kcm_lite.api.validation.content import (
 )
 from kcm_lite.api.validation.field import Causes, each, forbidden, invalid, required, too_long
 
-NameRule = Callable[[str], list[str]]
+NameRule = Callable[[str], Sequence[str]]
 
 NEGATIVE = "must be greater than or equal to 0"
 IMMUTABLE = "field is immutable"
@@ -36,7 +36,7 @@ STANDARD_FINALIZERS = frozenset({KUBERNETES, ORPHAN, FOREGROUND})
 TOTAL_ANNOTATION_SIZE = 256 * 1024
 
 
-def all_invalid(path: str, value: Any, messages: list[str]) -> Causes:
+def all_invalid(path: str, value: Any, messages: Sequence[str]) -> Causes:
     """Return an invalid value error for each message."""
     return [invalid(path, value, message) for message in messages]
 
@@ -147,9 +147,9 @@ def validate_generic_meta(
 
 
 @lru_cache(4096)
-def _wrong_with_prefix(prefix: str, rule: NameRule) -> list[str]:
+def _wrong_with_prefix(prefix: str, rule: NameRule) -> Sequence[str]:
     """Check a ``generateName`` prefix. Cached, because a ReplicaSet's pods all share one."""
-    return rule(prefix if rule is is_path_segment else mask_trailing_dash(prefix))
+    return tuple(rule(prefix if rule is is_path_segment else mask_trailing_dash(prefix)))
 
 
 _shared: dict[tuple[int, ...], tuple[Any, Causes]] = {}

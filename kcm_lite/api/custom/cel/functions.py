@@ -7,7 +7,7 @@ See: k8s.io/apiserver ``pkg/cel/library``.
 
 import json
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from itertools import pairwise
 from typing import Any
@@ -209,15 +209,15 @@ def _compare(a: Value, b: Value) -> int:
 # ---- formats
 
 
-def _prefix(check: Callable[[str], list[str]]) -> Callable[[str], list[str]]:
+def _prefix(check: Callable[[str], Sequence[str]]) -> Callable[[str], Sequence[str]]:
     return lambda text: check(mask_trailing_dash(text))
 
 
-def _string_format(name: str, problem: str) -> Callable[[str], list[str]]:
+def _string_format(name: str, problem: str) -> Callable[[str], Sequence[str]]:
     return lambda text: [] if has_format(text, name) else [problem]
 
 
-_FORMATS: Mapping[str, Callable[[str], list[str]]] = {
+_FORMATS: Mapping[str, Callable[[str], Sequence[str]]] = {
     "dns1123Label": is_dns1123_label,
     "dns1123Subdomain": is_dns1123_subdomain,
     "dns1035Label": is_dns1035_label,

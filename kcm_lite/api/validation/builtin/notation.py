@@ -120,7 +120,7 @@ def unchanged(*paths: str) -> Callable[[OpenObject, OpenObject], Causes]:
     return validate
 
 
-def text(problems: Callable[[str], list[str]], *, optional: bool = True) -> Check:
+def text(problems: Callable[[str], Sequence[str]], *, optional: bool = True) -> Check:
     """Check the format of a string. If it is optional, it can be empty."""
     return lambda value, path: (
         validate_format(value, problems, path) if value or not optional else ()

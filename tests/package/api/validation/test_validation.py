@@ -472,7 +472,7 @@ def test_containers() -> None:
     ],
 )
 def test_formats(rule: Any, good: list[str], bad: list[str]) -> None:
-    assert [rule(value) for value in good] == [[]] * len(good)
+    assert [value for value in good if rule(value)] == []
     assert all(rule(value) for value in bad)
 
 
