@@ -110,7 +110,7 @@ class Scope:
             case ast.Assign(targets, value):
                 for each in targets:
                     self._assign(each, value, cell)
-            case ast.NamedExpr(variable, value):
+            case ast.NamedExpr(variable, value) | ast.TypeAlias(variable, _, value):
                 self._assign(variable, value, cell)
             case ast.withitem(value, ast.expr() as entered):
                 self._assign(entered, value, cell)
