@@ -15,6 +15,7 @@ from tests.support.saved_work import written
 pytestmark = pytest.mark.book
 
 RETURN = "    return min(delay, BACKOFF_CAP)"
+WAIT = "__import__('threading').Event().wait"  # time.sleep would stop the run
 PLACE = "chapter 4, section “Back off after a failure”, cell with job_backoff"
 WIDGETS = {"job-widget": "were backoff", "job-lab-plot": "When each attempt starts"}
 CELL = """
@@ -106,7 +107,7 @@ def test_a_syntax_error_replaces_a_plot_and_names_its_place(chapter, widget):
 
 def test_a_stopped_widget_shows_no_result(chapter, widget, tmp_path):
     started = tmp_path / "started"
-    chapter.end_backoff_with(f"    import time; open({str(started)!r}, 'w'); time.sleep(999)")
+    chapter.end_backoff_with(f"    open({str(started)!r}, 'w'); {WAIT}(999)")
     output = chapter.move_slider(widget)
     deadline = time.monotonic() + TIMEOUT / 1000
     while not started.exists() and time.monotonic() < deadline:
@@ -120,8 +121,8 @@ def test_a_stopped_widget_shows_no_result(chapter, widget, tmp_path):
 
 def test_a_slow_widget_says_so_and_dims_its_old_plot(chapter, widget, tmp_path):
     finish = tmp_path / "finish"
-    wait = f"    while not os.path.exists({str(finish)!r}): time.sleep(0.1)"
-    chapter.end_backoff_with(f"    import os, time\n{wait}\n{RETURN}")
+    wait = f"    while not os.path.exists({str(finish)!r}): {WAIT}(0.1)"
+    chapter.end_backoff_with(f"    import os\n{wait}\n{RETURN}")
     output = chapter.move_slider(widget)
     expect(output.get_by_role("status")).to_have_text("Running with the new settings…")
     expect(output.locator(".widget-output")).to_have_css("opacity", "0.2")
@@ -135,6 +136,14 @@ def test_an_endless_loop_under_a_slider_is_stopped(chapter, widget):
     chapter.end_backoff_with("    while True: delay += 1")
     output = chapter.move_slider(widget)
     expect_only(output, "is in an endless loop that never waits")
+    expect(output).to_contain_text(PLACE)
+
+
+def test_a_sleep_under_a_slider_is_stopped(chapter):
+    expect(chapter.run("job-widget")).to_contain_text(WIDGETS["job-widget"])
+    chapter.end_backoff_with(f"    import time; time.sleep(0.01)\n{RETURN}")
+    output = chapter.move_slider("job-widget")
+    expect_only(output, "your code calls time.sleep")
     expect(output).to_contain_text(PLACE)
 
 

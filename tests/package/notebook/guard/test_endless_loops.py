@@ -112,6 +112,30 @@ def test_a_loop_that_calls_the_event_loop_is_stopped(replica_sets, line, problem
     assert problem in output and "in create_pods" in output
 
 
+def test_a_sleep_in_a_sync_is_stopped(replica_sets):
+    line = "import time; time.sleep(0.01)"
+    output = replica_sets(line)
+    assert output.startswith("The run was stopped, because your code calls time.sleep")
+    assert output.endswith(f"in create_pods\n    {line}") and "SystemExit" not in output
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "time.sleep(0.01)",
+        "nap()",
+        "async def main(_): time.sleep(0.01)\nSandbox().call(main)",
+        "async def main(_): await asyncio.to_thread(nap)\nSandbox().call(main)",
+        "async def main(): nap()\nawait asyncio.create_task(main())",
+    ],
+    ids=["plain cell", "direct call", "task of a plain cell", "to_thread", "real time"],
+)
+def test_other_code_may_sleep(page, code):
+    nap = "#| export mini.job\nimport time\n\ndef nap():\n    time.sleep(0.01)"
+    page.run(page.add(nap, below="job-backoff"))
+    assert page.evaluate(f"import asyncio, time\n{code}\nprint('slept')") == "slept\n"
+
+
 def test_a_worker_that_syncs_many_objects_without_waiting_finishes(page):
     """Together, the syncs use several times the limit at one virtual time."""
     busy = "    end = time.process_time() + 0.05\n    while time.process_time() < end: pass"
