@@ -16,6 +16,7 @@ Records are beside the real file, so a link to a notebook finds them from any fo
 The reader's new plain cells have a separate record, which only ``download_work`` reads.
 """
 
+import atexit
 import hashlib
 import os
 import stat
@@ -23,6 +24,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from functools import cache
 from pathlib import Path
 from uuid import uuid4
 
@@ -184,6 +186,7 @@ def _with_edits(chapter: int, original: Iterable[Cell], edits: Iterable[UnsavedE
 def _write(path: Path, content: bytes, notebook: Path) -> None:
     """Only those who can read the notebook can read its record."""
     path.parent.mkdir(exist_ok=True)
+    _remove_at_exit(path.parent)
     locks.hold(_lock_of(path))
     mode = stat.S_IMODE(notebook.stat().st_mode) if notebook.exists() else 0o600
     try:
@@ -195,6 +198,17 @@ def _write(path: Path, content: bytes, notebook: Path) -> None:
         path.write_bytes(b"")
         raise
     path.chmod(mode)
+
+
+@cache
+def _remove_at_exit(records: Path) -> None:
+    """A record can have a secret from a cell that the reader has since deleted."""
+
+    @atexit.register
+    def remove() -> None:
+        for path in records.glob(f"*.{KERNEL}"):
+            with suppress(OSError):  # Windows keeps the lock's file, which is open and empty
+                path.unlink()
 
 
 def _read(path: Path) -> list[UnsavedEdit]:

@@ -186,7 +186,8 @@ def test_discarded_edits_are_named_and_any_chapter_can_drop_them(kernels, tmp_pa
     tabs.first.run(tabs.first.add("#| export mini.pods\ndef extra():\n    return 100"))
     tabs.first.cells = saved  # as after Reload Notebook from Disk
     assert tabs.first.run("setup-1").startswith("Unsaved edits in use: <chapter 1, cell with")
-    assert "Dropped these edits" in getattr(tabs, tab).evaluate(DROP)
+    output = getattr(tabs, tab).evaluate(DROP)
+    assert "Dropped these edits" in output and "undo it there" in output
     assert tabs.second.evaluate("print(extra())") == "0\n"
     outputs = tabs.first.run_all()
     assert ("You have dropped" in outputs[0]) == (tab == "second") and outputs[-1] == "late 2\n"
@@ -493,3 +494,19 @@ def test_a_project_has_the_edit_in_its_package_and_its_notebooks(kernels, tmp_pa
         (download_work(), "my-work/4_job.ipynb"),
     ):
         assert b"BACKOFF_BASE = 71" in zipfile.Path(archive, name).read_bytes()
+
+
+def test_a_kernel_that_shuts_down_removes_only_its_own_records(tabs):
+    def recorded():
+        return "".join(path.read_text() for path in (tabs.folder / ".unsaved-edits").iterdir())
+
+    with started_kernel() as running:
+        editor = Editor(running, "JupyterLab", tabs.folder, BOOK, 2)
+        editor.run_all()
+        editor.run(editor.add("token = 'plain secret'"))
+        editor.run(editor.add("#| export mini.pods\nTOKEN = 'exported secret'"))
+        tabs.change(7)
+        assert recorded().count("secret") == 2
+        running.manager.request_shutdown()
+        running.manager.provisioner.process.wait(120)
+    assert "secret" not in recorded() and "return 7" in recorded()
