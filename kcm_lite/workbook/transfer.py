@@ -13,7 +13,7 @@ import zipfile
 import zlib
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from pathlib import Path, PurePosixPath
+from pathlib import Path, PurePath, PurePosixPath
 from typing import IO
 
 from kcm_lite.workbook import editions
@@ -22,6 +22,7 @@ from kcm_lite.workbook.cells import (
     NOTEBOOKS,
     Json,
     chapter_of,
+    notebooks_in,
     parse_notebook,
     source_of,
     stamp_of,
@@ -36,6 +37,8 @@ UNUSED_ANSWERS = ".unused-answers"
 """A button cannot edit a cell, so this folder has a copy of each answer that is not to be used."""
 REPLACED = "replaced-notebooks"
 """The folder in which loading keeps the notebooks that it replaces."""
+OTHERS = f"{REPLACED}/other"
+"""Where ``my-work.zip`` has the reader's other notebooks, so that no release loads them."""
 IGNORED = {"__MACOSX", "_build", "site-packages", "lost+found", REPLACED}
 OTHER_METHODS = {9: "Deflate64", 12: "bzip2", 14: "LZMA", 93: "Zstandard"}
 """The names of a ZIP file's compression methods, by their numbers."""
@@ -163,6 +166,12 @@ def read_work(*paths: Path, needed: Collection[int] = ()) -> SavedWork:
         unreadable = unreadable_folders([path, *inner])
         check_folders(unreadable, set(needed).difference(work.notebooks))
         work.skipped += [f"Skipped {each}, which cannot be read." for each in unreadable]
+    work.skipped += [
+        f"Skipped {OTHERS}/{name.name}, which is one of your other notebooks. To use it, copy it "
+        f"out of {path.name or path}."
+        for path in paths
+        for name in _others_in(path)
+    ]
     if not work.notebooks:
         subject = "This selection" if len(paths) > 1 else paths[0].name or paths[0]
         raise WorkError(
@@ -222,6 +231,18 @@ def _read_files(path: Path) -> list[tuple[PurePosixPath, bytes]]:
             f"{path.name} is not a complete ZIP file or a notebook. Save or download it again."
         ) from None
     return files
+
+
+def is_other(name: PurePath) -> bool:
+    """Return whether a file is one of the notebooks in `OTHERS`."""
+    return name.match(f"{OTHERS}/[!.]*.ipynb")
+
+
+def _others_in(path: Path) -> Sequence[PurePath]:
+    if not zipfile.is_zipfile(path):
+        return notebooks_in(path / OTHERS)
+    with zipfile.ZipFile(path) as archive:
+        return list(filter(is_other, map(PurePath, archive.namelist())))
 
 
 def open_entry(archive: zipfile.ZipFile, entry: zipfile.ZipInfo) -> IO[bytes]:

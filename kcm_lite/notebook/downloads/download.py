@@ -60,6 +60,7 @@ def download_work(directory: str | os.PathLike[str] = "dist") -> Path:
     It has what you have saved, and the cells that have run since. None of that code runs, so this
     also works if it is broken. To continue elsewhere, give the file to `load_work`, or choose
     *Load* on the site. An earlier file that has other work is kept as ``my-work-N.zip``.
+    Your other notebooks from the same folder are in its ``replaced-notebooks/other``.
 
     Args:
         directory: Where to write the file.
@@ -322,7 +323,9 @@ def _save_work_in_jupyter(path: Path) -> None:
     print(*folder.describe(CHAPTERS), sep="\n")
     files = saving.notebook_files(folder, _open_page(), warn, with_plain=True)
     room = transfer.MAX_BYTES - sum(map(len, files.values()))
-    files |= work_file.replaced_notebooks(folder.path, room, warn)
+    # Without a chapter, this is probably the wrong folder.
+    others = work_file.other_notebooks(folder) if files else []
+    files |= work_file.extra_notebooks(folder.path, others, room, warn)
     if not files:  # an error would stop Run All, although the reader may have nothing to save
         warn(
             f"nothing was saved, because {folder.path} has none of your notebooks, and no edit has "
@@ -332,6 +335,8 @@ def _save_work_in_jupyter(path: Path) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     if earlier := work_file.write(path, work_file.zipped(files)):
         print(f"The earlier {path.name} may have work that this one lacks, so it is now {earlier}.")
+    if names := [name for name in files if transfer.is_other(Path(name))]:
+        print("The file also has your other notebooks:", *names, sep="\n  ")
     if cells := folder.unsaved_cells(_open_page(), CHAPTERS, with_plain=True):
         _print_unsaved_cells(folder, cells)
     print("Any other change is missing unless you chose File > Save All before you ran this cell.")

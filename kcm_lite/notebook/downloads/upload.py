@@ -5,6 +5,7 @@ import shutil
 import sys
 import tempfile
 from collections.abc import Iterable, Mapping
+from contextlib import ExitStack
 from html import escape
 from itertools import count
 from pathlib import Path
@@ -14,7 +15,7 @@ from kcm_lite.notebook import places
 from kcm_lite.notebook.chapter import blanks
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.downloads import download
-from kcm_lite.util.files import write_file
+from kcm_lite.util.files import replacing, write_file
 from kcm_lite.viz.jupyter import current_shell
 from kcm_lite.workbook import images, loading, transfer
 from kcm_lite.workbook.cells import CHAPTERS, FOLDER, Cell
@@ -44,7 +45,7 @@ def load_work(path: str | os.PathLike[str] | None = None) -> None:
 
     Raises:
         ValueError: The file is damaged, is over 50 MB unpacked, is from a later release, has no
-            chapter, or has two versions of one. Nothing has changed.
+            chapter, or has two versions of one. Or the folder is read-only. Nothing has changed.
     """
     if sys.platform == "emscripten":
         raise WorkError("load_work is for Jupyter. On the site, choose My manager, and then Load.")
@@ -120,23 +121,27 @@ def _add_images(folder: Folder) -> list[str]:
 
 def _replace(files: Mapping[Path, bytes | None], folder: Path) -> Path | None:
     """Write or remove files, and return the new folder with their earlier versions, if any."""
+    for each in folder, *(path.resolve().parent for path in files if path.exists()):
+        if not os.access(each, os.W_OK):
+            raise WorkError(
+                f"The folder {each} is not writable. Change its permissions, or copy your "
+                "notebooks to another folder, and load the file there."
+            )
     numbered = (folder / REPLACED / str(number) for number in count(1))
     copies = next(path for path in numbered if not path.exists())
     # Everything that needs disk space comes first, so that a full disk changes no notebook.
-    with tempfile.TemporaryDirectory(prefix=".", dir=folder) as staging:
+    for path in filter(Path.exists, files):
+        copy = copies / path.relative_to(folder)
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy2(path, copy)
+    with ExitStack() as replacements:
         for path, content in files.items():
             if content is not None:
-                Path(staging, path.name).write_bytes(content)
-            if path.exists():
-                copy = copies / path.relative_to(folder)
-                copy.parent.mkdir(parents=True, exist_ok=True)
-                shutil.copy2(path, copy)
-        for path, content in files.items():
-            if content is None:
-                path.unlink()
-            else:
                 path.parent.mkdir(exist_ok=True)
-                Path(staging, path.name).replace(path)
+                replacements.enter_context(replacing(path)).write_bytes(content)
+    for path, content in files.items():
+        if content is None:
+            path.unlink()
     return copies if copies.exists() else None
 
 

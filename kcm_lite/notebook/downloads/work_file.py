@@ -7,44 +7,62 @@ an answer, the new file would replace the earlier one.
 
 import shutil
 import zipfile
+from collections.abc import Sequence
 from itertools import count
 from pathlib import Path, PurePosixPath
 
+from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.downloads import archives
 from kcm_lite.notebook.downloads.saving import LEFT_OUT, Files, Warn
 from kcm_lite.util.files import replacing
 from kcm_lite.workbook import editions, loading, transfer
-from kcm_lite.workbook.cells import Json
+from kcm_lite.workbook.cells import CHAPTERS, Json, notebooks_in, unknown_chapters
 from kcm_lite.workbook.outlines import outline
 from kcm_lite.workbook.outputs import file_without_outputs
 from kcm_lite.workbook.recognition import Reading, has_invented_id, shape_of
-from kcm_lite.workbook.transfer import REPLACED, WorkError
+from kcm_lite.workbook.saves import saved_content
+from kcm_lite.workbook.transfer import OTHERS, REPLACED, WorkError
+
+HOME = "index.ipynb"
+"""The book's only notebook beside the chapters."""
 
 
-def replaced_notebooks(folder: Path, room: int, warn: Warn) -> Files:
-    """Return the notebooks that loading has replaced, without outputs.
+def other_notebooks(folder: Folder) -> list[Path]:
+    """Return the reader's notebooks that do not count as a chapter, such as a copy of one."""
+    known = {folder.path / HOME, *map(folder.file_of, CHAPTERS), *unknown_chapters(folder.path)}
+    return [path for path in notebooks_in(folder.path) if path not in known]
+
+
+def extra_notebooks(folder: Path, others: Sequence[Path], room: int, warn: Warn) -> Files:
+    """Return some `other_notebooks` and those that loading has replaced, without outputs.
 
     Args:
         folder: The folder of the reader's notebooks.
-        room: How many bytes they can have in all. The newest ones get that room first.
+        others: The other notebooks.
+        room: How many bytes they can have in all. The other notebooks get that room first, and
+            then the ones that were replaced most recently.
         warn: Receives the names of those that are left out.
     """
-    paths = [
+    replaced = [
         path
         for path in sorted((folder / REPLACED).rglob("*"))
         if path.is_file() and ".ipynb_checkpoints" not in path.relative_to(folder).parts
     ]
-    files = {}
+    replaced.sort(key=lambda each: _number_of_load(each, folder), reverse=True)
+    files: Files = {}
     left_out = []
-    for path in sorted(paths, key=lambda each: _number_of_load(each, folder), reverse=True):
+    for path in *others, *replaced:
         name = path.relative_to(folder).as_posix()
         try:
-            content = file_without_outputs(path.read_bytes())
+            content = file_without_outputs(saved_content(path))
         except OSError as error:
             warn(f"the file lacks {name}, which cannot be read ({error.strerror}).")
             continue
         if len(content) <= room:
-            files[name] = content
+            entry = PurePosixPath(OTHERS if path in others else "", name)
+            while str(entry) in files:  # the folder can be an unpacked my-work.zip
+                entry = entry.with_stem(f"{entry.stem}-earlier")
+            files[str(entry)] = content
             room -= len(content)
         else:
             left_out.append(name)
@@ -93,12 +111,13 @@ def _would_lose_work(old: Path, new: Path) -> bool:
 
 
 def _files_with_work(archive: Path) -> set[object]:
-    """Identify each notebook by its name, and each file that loading ignores by its content."""
+    """Identify each notebook that the reader can revise by its name, and the rest by content."""
     found: set[object] = set()
     with zipfile.ZipFile(archive) as files:
         for entry in files.infolist():
             name = PurePosixPath(entry.filename)
-            if entry.file_size and not {REPLACED, LEFT_OUT}.isdisjoint(name.parts):
+            is_ignored = not {REPLACED, LEFT_OUT}.isdisjoint(name.parts)
+            if entry.file_size and is_ignored and not transfer.is_other(name):
                 found.add((entry.CRC, entry.file_size))
             elif name.suffix == ".ipynb":
                 found.add(name)

@@ -677,3 +677,9 @@ def test_tabs_become_spaces_outside_strings(site):
     expected = "if a:\n    if b:\n        c = '''\n\td'''\n        e = '\t'"
     assert site.type("", code, "") == expected
     assert site.type(code, "", "\nf") == f"{expected}\n        f"
+
+
+def test_loading_names_the_other_notebooks_from_jupyter(site, tmp_path):
+    files = {"4_job.ipynb": chapter(4, "job-scratch"), f"{transfer.OTHERS}/Copy.ipynb": chapter(4)}
+    (warning,) = site.load(zipped(tmp_path / "my-work.zip", files))["warnings"]
+    assert "other/Copy.ipynb" in warning and list(site.drafts()) == ["job-scratch"]
