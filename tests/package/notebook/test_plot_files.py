@@ -3,6 +3,9 @@
 import copy
 import re
 import sys
+import tempfile
+import webbrowser
+from pathlib import Path
 
 import plotly.io as pio
 import pytest
@@ -20,12 +23,14 @@ def plot(monkeypatch):
 
 
 @pytest.fixture
-def opened(monkeypatch):
-    """The figures that Plotly would have opened in a browser."""
-    figures = []
-    monkeypatch.setattr(pio, "show", figures.append)
+def opened(monkeypatch, tmp_path):
+    """The addresses that a browser would have opened, and the figures that Plotly got."""
+    shown = []
+    monkeypatch.setattr(pio, "show", shown.append)
+    monkeypatch.setattr(webbrowser, "open", shown.append)
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     monkeypatch.setattr(pio.renderers, "default", "browser")
-    return figures
+    return shown
 
 
 def axis_title(figure):
@@ -59,7 +64,14 @@ def test_a_missing_library_is_named_with_its_remedy(plot, tmp_path, monkeypatch)
         plot.write_html(tmp_path / "plot.html")
 
 
-def test_show_opens_a_browser(plot, opened):
+def test_show_opens_a_file_and_does_not_wait_for_the_browser(plot, opened, capsys):
+    plot.show()
+    path = Path(capsys.readouterr().out.removeprefix("The plot is in ").strip())
+    assert opened == [path.as_uri()] and CAPTION in path.read_text("utf-8")
+
+
+def test_show_uses_any_other_renderer_of_plotly(plot, opened, monkeypatch):
+    monkeypatch.setattr(pio.renderers, "default", "json")
     plot.show()
     assert [axis_title(figure)[-1] for figure in opened] == [CAPTION]
 
