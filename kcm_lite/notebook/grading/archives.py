@@ -21,7 +21,6 @@ OTHER_FORMATS = {".tar", ".gz", ".tgz", ".bz2", ".xz", ".zst", ".7z", ".rar"}
 PLACEHOLDER = re.compile(r"\ufffd[0-9a-f]{8}")
 """Stands for a part of a name that could not be decoded."""
 _NOT_ASCII = re.compile(r"(?:[\x80-\xff][A-Za-z\\]?)+")  # a second byte can look like ASCII
-_UTF8_FLAG = 0x800
 
 
 @dataclass
@@ -84,8 +83,11 @@ def _open(path: Path, encoding: str) -> zipfile.ZipFile:
     with suppress(UnicodeDecodeError):
         return zipfile.ZipFile(path, metadata_encoding=encoding)
     archive = zipfile.ZipFile(path, metadata_encoding="latin-1")  # one character for each byte
-    for entry in archive.infolist():
-        if not entry.flag_bits & _UTF8_FLAG:
+    with zipfile.ZipFile(path, metadata_encoding="cp437") as other:
+        other_names = other.namelist()
+    for entry, other_name in zip(archive.infolist(), other_names, strict=True):
+        # A name that is declared as UTF-8, by a flag or by Info-ZIP's field, is the same in both.
+        if entry.filename != other_name:
             entry.filename = _NOT_ASCII.sub(_placeholder, entry.filename)
     return archive
 

@@ -1,8 +1,10 @@
 """Each of a teacher's files belongs to a row or is listed, in a folder and in a ZIP file."""
 
 import io
+import struct
 import unicodedata
 import zipfile
+import zlib
 
 import pytest
 
@@ -172,6 +174,19 @@ def test_names_are_in_utf_8_or_in_the_encoding_that_the_error_asks_for(tmp_path,
     assert [row.name for row in submissions.find(paths, tmp_path, encoding).rows] == sorted(names)
     by_default = submissions.find(paths, tmp_path).rows[0]
     assert ("--zip-encoding" in by_default.problem) == (encoding != "utf-8")
+
+
+@pytest.mark.parametrize("encoding", ["cp437", "cp1252"])
+def test_a_name_in_the_unicode_path_field_needs_no_encoding(tmp_path, encoding):
+    with zipfile.ZipFile(path := tmp_path / "class.zip", "w") as file:
+        for name in "José/c.ipynb", "Zoë/c.ipynb":
+            header = name.encode(encoding)
+            entry = Undeclared(header.decode("cp437"))
+            field = struct.pack("<BL", 1, zlib.crc32(header)) + name.encode()
+            entry.extra = struct.pack("<HH", 0x7075, len(field)) + field
+            file.writestr(entry, chapter(3))
+    rows = submissions.find([path], tmp_path).rows
+    assert [(row.name, row.problem) for row in rows] == [("José", ""), ("Zoë", "")]
 
 
 def test_the_command_passes_on_a_valid_encoding(tmp_path, capsys):
