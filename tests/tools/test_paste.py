@@ -50,6 +50,11 @@ def test_a_before_and_an_after_are_an_upgrade():
             {"image": "e:2", "container": "istio-proxy"},
             "container istio-proxy, image envoy:1 → e:2",
         ),
+        (
+            {"image": "hub.example/envoy:2"},
+            "container istio-proxy, image envoy:1 → hub.example/envoy:2",
+        ),
+        ({"image": "envoy:2", "container": "app"}, "container app, image app:1 → envoy:2"),
         ({"scale": "3"}, "replicas 2 → 3"),
         ({"more": "--do 'restart, kind: Deployment, name: api'"}, "new pod template"),
         ({"image": "app:2", "scale": "0"}, "container app, image app:1 → app:2; replicas 2 → 0"),
@@ -78,6 +83,13 @@ def test_a_new_version_names_its_images_below_the_headline():
         ["Deployment/api: container istio-proxy, image envoy:1 → envoy:2"]
     ]
     assert found["verdicts"][0][0].startswith("Deployment/api finished")
+
+
+def test_a_removed_container_is_named():
+    found = ask(
+        joined(WITH_SIDECAR), after=joined(pod_spec(WITH_SIDECAR, containers=CONTAINERS[1:]))
+    )
+    assert found["changes"][-1] == ["Deployment/api: removed container istio-proxy"]
 
 
 def test_a_controllers_own_scaling_is_no_change():

@@ -27,13 +27,14 @@ def edits_of(trace: Trace, outcomes: Iterable[WorkloadOutcome]) -> dict[Ref, str
 
 
 def _differences(old: Object, new: Object) -> Iterator[str]:
-    before = _images(old)
-    for name, image in _images(new).items():
+    before, after = _images(old), _images(new)
+    for name, image in after.items():
         if name not in before:
             yield f"new container {name}, image {image}"
         elif image != before[name]:
             yield f"container {name}, image {before[name]} → {image}"
-    if _images(new).items() <= before.items() and pod_template(old) != pod_template(new):
+    yield from (f"removed container {name}" for name in before if name not in after)
+    if after == before and pod_template(old) != pod_template(new):
         yield "new pod template"
     if _replicas(old) != _replicas(new):
         yield f"replicas {_replicas(old)} → {_replicas(new)}"

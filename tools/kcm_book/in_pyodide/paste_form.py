@@ -14,12 +14,14 @@ import msgspec
 from kcm_lite.api.apps import Deployment
 from kcm_lite.api.codec.documents import Document
 from kcm_lite.api.codec.yaml import ManifestError, load_documents
+from kcm_lite.api.core import Container
 from kcm_lite.api.kinds.notices import collect
 from kcm_lite.sim.actions.newpods import template_of
 from kcm_lite.sim.input.check import BadInput
 from kcm_lite.sim.kubelet.containers import helpers
 from kcm_lite.sim.manifests.reading import read_documents
 from kcm_lite.sim.manifests.workloadkinds import ROLLING, WORKLOADS, Workload, name_of
+from kcm_lite.whatif.findings.versions import repository_of
 
 FILE, AFTER = "manifest.yaml", "after.yaml"
 NAMESPACE = "default"
@@ -79,11 +81,14 @@ class Choice(msgspec.Struct):
 def choices(form: Form) -> list[Choice]:
     """Return the workloads of both versions, with the most likely choice first."""
     workloads = {name_of(each, NAMESPACE): each for each in _workloads(form.manifest, form.after)}
+    repository = repository_of(Container(image=form.image.strip()))
     found = []
     for target, workload in sorted(workloads.items(), key=lambda item: _rank(item[1])):
         pod = template_of(workload).spec
-        names = sorted((c.name for c in pod.containers), key=lambda name: name in helpers(pod))
-        names += (c.name for c in pod.init_containers)
+        containers = sorted(pod.containers, key=lambda each: each.name in helpers(pod))
+        containers += pod.init_containers
+        containers.sort(key=lambda each: repository_of(each) != repository)
+        names = [each.name for each in containers]
         found.append(Choice(target, names, isinstance(workload, ROLLING)))
     return [Choice("", []), *found] if form.after.strip() and len(found) > 1 else found
 

@@ -90,7 +90,7 @@
     }
 
     async function listWorkloads() {
-      const texts = JSON.stringify([before.value, changed.value]);
+      const texts = JSON.stringify([before.value, changed.value, image.value]); // the image decides the default container
       if (texts === listedTexts) return;
       state.workloads = await ask({ does: "workloads", fields: fields() }, { started() {} });
       listedTexts = texts;
