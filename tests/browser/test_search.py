@@ -8,7 +8,7 @@ from bs4 import BeautifulSoup
 from playwright.sync_api import expect
 from sphinx.search.en import english_stopwords
 
-from kcm_book.pages.search import GLOSSARY
+from kcm_book.pages.search import GLOSSARY, TEACHING, names_of
 from kcm_lite.notebook.calls.names import go_functions
 from tests.browser.conftest import Watched
 from tests.support.browser import PAGE_BUDGET, new_context
@@ -157,6 +157,40 @@ def test_a_section_with_that_title_is_first_and_no_place_appears_twice(watched, 
     assert len(places) == len(set(places))
 
 
+@pytest.mark.parametrize(
+    ("query", "first"),
+    [
+        ("backoff", "1_startup.html#retries-with-backoff"),
+        ("sync", "1_startup.html#a-controller-in-ten-lines"),
+        ("dirty", "1_startup.html#a-work-queue"),
+        ("label", "1_startup.html#objects"),
+        ("handlers", "1_startup.html#an-informer"),
+        ("leader", "1_startup.html#leader-election"),
+        ("rate limit", "2_options_to_config.html#limit-the-request-rate"),
+        ("config", "2_options_to_config.html#a-setting-that-is-read-too-late"),
+        ("selector", "3_replicaset.html#adopt-and-release"),
+        ("quota", "3_replicaset.html#slow-start"),
+        ("rollback", "5_deployment.html#revisions"),
+    ],
+)
+def test_a_term_of_the_first_chapters_opens_its_explanation(places, query, first):
+    assert places(query, 1)[0]["href"] == f"book/{first}"
+
+
+def test_each_term_in_bold_opens_its_section_unless_the_glossary_has_it(search_page, places):
+    bold, terms = search_page.evaluate("[kcmNames.bold, kcmNames.terms]")
+    known = {name.lower().removesuffix("s") for term in terms for name in term["names"]}
+    assert {"builder", "child", "resume"} <= bold.keys()
+    for term, (page, anchor) in bold.items():
+        if term.removesuffix("s") not in known:
+            assert places(term, 1)[0]["href"] == f"{page}.html#{anchor}", term
+
+
+def test_a_whole_word_beats_a_longer_one_but_a_part_still_finds_it(places):
+    assert "in-the-go-source" not in places("pod", 1)[0]["href"]  # which has addPod
+    assert places("backoffL", 1)[0]["href"] == places("backoffLimit", 1)[0]["href"]
+
+
 def test_the_page_shows_the_ranking(watched, ranking):
     shown = dict.fromkeys(search(watched, "what is an informer"))
     ranked = dict.fromkeys(ranking("what is an informer"))
@@ -205,9 +239,11 @@ def test_every_term_finds_the_section_that_its_entry_links_to(search_page, site,
     for entry in entries:
         link = urljoin(GLOSSARY, entry.find_next_sibling("dd").select("a")[-1]["href"])
         assert "#" in link, f"the entry {entry.text} must link to a section"
-        for term in entry.text.removesuffix("#").removesuffix(")").split(" ("):
+        # A term that chapters 1 to 6 explain opens that explanation first.
+        most = 1 if link.partition(".")[0] in TEACHING else 3
+        for term in names_of(entry.text.removesuffix("#")):
             found = places(term, trials(5, full=None))
-            assert link in [re.sub(r"\?.*#", "#", each["href"]) for each in found[:3]], term
+            assert link in [re.sub(r"\?.*#", "#", each["href"]) for each in found[:most]], term
             for each in found:
                 assert each["description"] or has_words(each["snippet"], term), (term, each)
 

@@ -5,7 +5,7 @@ section explains each term, so its links become index entries, which Sphinx rank
 
 Sphinx can find neither a Go function that a page knows only by its Python name, nor a part of a
 Chinese word, and it splits a flag into common words. The search page therefore gets its own list of
-each, which ``search_scorer.js`` reads.
+each, which ``search_scorer.js`` reads. It also gets the words that chapters 1 to 6 define in bold.
 
 Sphinx also removes HTML tags without leaving a space, so the options 1, 2 and 4 of a menu would
 become the word 124. The index and the snippets therefore omit controls, and keep blocks apart.
@@ -43,6 +43,8 @@ ENTRY = re.compile(
 CHINESE = re.compile(r"^(?P<term>\S.*)\n  (?P<chinese>[^.]*[\u4e00-\u9fff][^.]*)\.", re.MULTILINE)
 FLAG = re.compile(r"(?<![\w-])--[a-z][\w-]*")
 NAMES = "search_names.js"
+TEACHING = set(part_one.PAGES[:6])
+"""The chapters whose definitions come first, even if a later page says more about a term."""
 
 CONTROLS = ".kcm-controls, .kcm-film, button, form, label, select"
 """Selects the controls, including the players, whose scripts decide which text they show."""
@@ -53,6 +55,11 @@ BLOCKS = (
     "caption, dd, div, dt, figcaption, h1, h2, h3, h4, h5, h6, li, p, pre, summary, td, text, th"
 )
 """Selects the elements that end a word, including the labels of a drawing."""
+
+
+def names_of(term: str) -> list[str]:
+    """Split a glossary term such as "PodDisruptionBudget (PDB)" into its names."""
+    return re.split(r" \(|, ", term.removesuffix(")"))
 
 
 def index_glossary_terms(app: Sphinx, doctree: nodes.document) -> None:
@@ -69,7 +76,7 @@ def index_glossary_terms(app: Sphinx, doctree: nodes.document) -> None:
         ("single", name, anchors.get(entry["slug"], ""), "main", None)
         for entry in ENTRY.finditer(glossary.read_text(encoding="utf-8"))
         if normpath(f"{dirname(GLOSSARY)}/{entry['page']}") == app.env.docname
-        for name in entry["term"].removesuffix(")").split(" (")  # "PodDisruptionBudget (PDB)"
+        for name in names_of(entry["term"])
     ]
     section.append(addnodes.index(entries=entries))
 
@@ -87,6 +94,17 @@ def index_go_names(app: Sphinx, doctree: nodes.document) -> None:
                 section.append(addnodes.index(entries=[entry]))
 
 
+def bold_terms(app: Sphinx) -> dict[str, tuple[str, str]]:
+    """Return the page and the section that first has each term in bold, except in a summary."""
+    places: dict[str, tuple[str, str]] = {}
+    for page in sorted(TEACHING & app.env.found_docs):
+        for bold in app.env.get_doctree(page).findall(nodes.strong):
+            anchor = next(iter(traverse_parent(bold, nodes.section)))["ids"][0]
+            if re.fullmatch("[a-z -]+", bold.astext()) and anchor != "what-you-have-built":
+                places.setdefault(bold.astext(), (page, anchor))
+    return places
+
+
 def pages_by_flag(app: Sphinx) -> dict[str, list[str]]:
     """Return the pages that mention each flag, starting with the one that does so most often."""
     mentions: dict[str, Counter[str]] = defaultdict(Counter)
@@ -97,7 +115,7 @@ def pages_by_flag(app: Sphinx) -> dict[str, list[str]]:
 
 
 def write_names(app: Sphinx, error: Exception | None) -> None:
-    """Write the lists of Go names, Chinese terms and flags, with the places that they lead to."""
+    """Write the lists of Go names, terms and flags, with the places that they lead to."""
     glossary = Path(app.srcdir, GLOSSARY)
     if error or app.builder.format != "html" or not glossary.exists():
         return
@@ -117,11 +135,22 @@ def write_names(app: Sphinx, error: Exception | None) -> None:
             functions.append(entry)
     anchors = app.env.domaindata["std"]["objects"]
     terms = [
-        {**entry.groupdict(), "anchor": anchors["term", entry["term"]][1]}
+        {
+            **entry.groupdict(),
+            "names": names_of(entry["term"]),
+            "anchor": anchors["term", entry["term"]][1],
+        }
         for entry in CHINESE.finditer(glossary.read_text(encoding="utf-8"))
         if selection.GLOSSARY in app.env.found_docs
     ]
-    content = json.dumps({"functions": functions, "terms": terms, "flags": pages_by_flag(app)})
+    content = json.dumps(
+        {
+            "functions": functions,
+            "terms": terms,
+            "flags": pages_by_flag(app),
+            "bold": bold_terms(app),
+        }
+    )
     Path(app.outdir, "_static", NAMES).write_text(f"var kcmNames = {content};", encoding="utf-8")
 
 

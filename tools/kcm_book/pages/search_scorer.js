@@ -101,21 +101,46 @@ if (typeof Search !== "undefined") {
       .map(({ term, chinese, anchor }) => result(GLOSSARY, anchor, `${chinese}: ${term}`));
   }
 
+  const singular = (text) => text.trim().toLowerCase().replace(/s$/, "");
+  const isEntry = (query) => Object.entries(Search._index.indexentries).some(([entry, places]) =>
+    singular(entry) === singular(query) && places.some(([, , isMain]) => isMain));
+
+  // The glossary decides what its own terms mean.
+  function boldTerms(query) {
+    const terms = Object.entries(kcmNames.bold).filter(([term]) => singular(term) === singular(query) && !isEntry(query));
+    return terms.map(([, [page, anchor]]) => result(page, anchor, null));
+  }
+
+  // Sphinx puts "ConfigMap" far above a section about the "config". That suits only a partial word.
+  function searchWholeWords(query, ...parsed) {
+    const { indexentries, alltitles } = Search._index;
+    const has = (text) => text.toLowerCase().includes(query.trim().toLowerCase());
+    const hasWhole = (text) => has(text) && stems(query).every((stem) => stems(text).includes(stem));
+    if (Object.keys({ ...indexentries, ...alltitles }).some(hasWhole)) {
+      Search._index.indexentries = Object.fromEntries(Object.entries(indexentries).filter(([entry]) => !has(entry) || hasWhole(entry)));
+    }
+    try {
+      return _performSearch(query, ...parsed);
+    } finally {
+      Search._index.indexentries = indexentries;
+    }
+  }
+
   // A section whose title is the query comes first, preferably that of the best page. One word, such
-  // as "Job", is the title of too many sections to count on other pages.
+  // as "Job", is the title of too many sections to count on other pages, and a term has its own page.
   function preferSection(results, query) {
     const [bestPage] = results.at(-1) ?? [];
     const wanted = stems(query);
     const matches = results.filter(([page, title]) =>
       !page.startsWith("book/reference/api/") && String(stems(title.split(" > ").at(-1))) === String(wanted));
     let section = matches.findLast(([page]) => page === bestPage);
-    if (wanted.length > 1) section ??= matches.findLast(([, title]) => title.toLowerCase().endsWith(query.trim().toLowerCase()));
+    if (wanted.length > 1 && !isEntry(query)) section ??= matches.findLast(([, title]) => title.toLowerCase().endsWith(query.trim().toLowerCase()));
     if (section) results.push(...results.splice(results.indexOf(section), 1));
   }
 
   // Sphinx shows the results from the last to the first.
   Search._performSearch = (query, ...parsed) => {
-    const results = _performSearch(query, ...parsed);
+    const results = searchWholeWords(query, ...parsed);
     preferSection(results, query);
     if (typeof kcmNames === "undefined") return results;
     // The pages that have a whole flag come before those that have only its words.
@@ -125,8 +150,9 @@ if (typeof Search !== "undefined") {
       if (index >= 0) results.push(...results.splice(index, 1));
     }
     const named = [...goFunctions(query), ...chineseTerms(query)].reverse();
-    // For a word such as "release", the glossary's meaning comes before the Go function.
-    const isTerm = kcmNames.terms.some(({ term }) => term === query.trim());
+    results.push(...boldTerms(query));
+    // For a word such as "release", the book's meaning comes before the Go function.
+    const isTerm = Object.hasOwn(kcmNames.bold, query.trim()) || kcmNames.terms.some(({ names }) => names.includes(query.trim()));
     results.splice(isTerm ? -1 : results.length, 0, ...named);
     return results;
   };
