@@ -11,6 +11,8 @@ import pytest
 from tests.support.programs import unavailable
 from tests.support.tools import ROOT
 
+pytestmark = pytest.mark.slow
+
 AS_VERSION = """\
 import runpy, sys
 sys.executable, version, *sys.argv = sys.argv[1:]

@@ -1,6 +1,8 @@
 """The guide's recipe for a variable number of children, which copies Secrets."""
 
 from contextlib import closing
+from importlib.machinery import ModuleSpec
+from importlib.util import module_from_spec
 
 import pytest
 
@@ -21,7 +23,7 @@ SETUP = [crd("Share", "shares", "Namespaced"), *NAMESPACES]
 def operator(reader):
     blocks = guides.blocks(project.TEMPLATE / "TOOLKIT.md.txt")
     (text,) = (text for _, text in blocks if text.startswith("# my_manager/share.py"))
-    exec(text, names := {"__name__": "my_manager.share"})
+    exec(text, names := vars(module_from_spec(ModuleSpec("my_manager.share", None))))
     known = {"share": reader.supervised(names["new_share_controller"])}
     config = reader.new_config("--leader-elect=false", known=known)
     return lambda connection: reader.run(connection, config)
