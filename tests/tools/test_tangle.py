@@ -2,6 +2,7 @@
 
 import ast
 import json
+import sys
 from collections.abc import Callable
 from pathlib import Path
 
@@ -437,11 +438,13 @@ def test_an_import_cycle_over_three_modules(project: Project) -> None:
 
 
 def test_late_and_typing_imports_make_no_cycle(project: Project) -> None:
+    lazy = "lazy from kcm_lite.m import Z\n" if sys.version_info >= (3, 15) else ""
     root = project(
         a=[
             "#| export m\nfrom kcm_lite.n import X",
-            "#| export n\nfrom typing import TYPE_CHECKING\nif TYPE_CHECKING:\n"
+            f"#| export n\n{lazy}from typing import TYPE_CHECKING\nif TYPE_CHECKING:\n"
             "    from kcm_lite.m import Y\nX = 1\ndef f():\n    import kcm_lite.m",
         ]
     )
     assert "from kcm_lite.n import X" in module(root, "m")
+    assert lazy in module(root, "n")

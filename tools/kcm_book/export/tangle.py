@@ -40,6 +40,7 @@ from ruff import find_ruff_bin
 from kcm_lite.workbook import cells as workbook
 from kcm_lite.workbook.aliases import assemble_package
 from kcm_lite.workbook.directives import EXPORT
+from kcm_lite.workbook.modules import is_lazy
 
 PACKAGE = "kcm_lite"
 GENERATED = re.compile(r"^# Generated from .*tangle\.py; edit ", re.MULTILINE)
@@ -224,10 +225,12 @@ def imports_itself(node: ast.Import | ast.ImportFrom, module: str) -> bool:
 def loaded_names(tree: ast.AST, module: str) -> Iterator[str]:
     """Dotted names of this package that a module imports while it is being loaded.
 
-    An import inside a function comes later, and one for type checkers never. ``from a import b``
-    counts as ``a.b``, which may or may not be a module.
+    A lazy import or one inside a function comes later, and one for type checkers never.
+    ``from a import b`` counts as ``a.b``, which may or may not be a module.
     """
     for node in ast.iter_child_nodes(tree):
+        if isinstance(node, ast.stmt) and is_lazy(node):
+            continue
         if isinstance(node, ast.Import):
             names = [alias.name for alias in node.names]
         elif isinstance(node, ast.ImportFrom) and not imports_itself(node, module):
