@@ -9,7 +9,15 @@ import pytest
 from kcm_lite.cli import main
 from kcm_lite.notebook import export_package
 from tests.compat.second_part import BEFORE_THE_MOVES, STORED, names_in, unpack
-from tests.support.notebooks import ROOT, copy_repository, execute, printed, solve_exercises
+from tests.support.notebooks import (
+    ROOT,
+    copy_repository,
+    execute,
+    printed,
+    run_as_on_site,
+    site_request,
+    solve_exercises,
+)
 from tests.support.trials import chosen
 
 pytestmark = pytest.mark.slow
@@ -54,6 +62,20 @@ def test_a_stored_notebook_runs(case, tmp_path):
     execute(notebook, cwd=path.parent)
     if name == VOLUMES or case == INFORMERS:  # a cell that differs from the package would say so
         assert [printed(c) for c in notebook.cells if c.source.startswith("#|") and c.outputs] == []
+
+
+def test_a_stored_draft_of_a_generic_class_runs_on_the_site(tmp_path):
+    release, _, name = INFORMERS.partition("/")
+    stored = read(unpack(ROOT / "releases" / release / "second_part.zip", tmp_path, name) / name)
+    (cell,) = (cell for cell in stored.cells if "class Store(Generic[T])" in cell.source)
+    drafts = {
+        cell.id: cell.source.replace("len(self.items)", "len(self.items) + 7"),
+        "3eb88ac2": "from kcm_lite.client.cache import Store\nprint(len(Store()))",
+    }
+    request = site_request(name.removesuffix(".ipynb"), "3eb88ac2", drafts)
+    request["book"].insert(0, [cell.id, cell.source])  # the page has it below the examples
+    (items,) = run_as_on_site([request])
+    assert "".join(item.get("text", "") + item.get("traceback", "") for item in items) == "7\n"
 
 
 def test_edits_reach_the_exported_package(tmp_path, monkeypatch):
