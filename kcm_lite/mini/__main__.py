@@ -5,29 +5,42 @@ import asyncio
 import logging
 import signal
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AsyncExitStack, suppress
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from . import log
-from .client import USER_AGENT, APIError, Client, Connection, UnknownKindError
+from .advice import advise, new_remedy_filter, takes_clusters_lease
+from .client import APIError, Client, Connection, UnknownKindError
 from .leaderelection import LEASE, Elector, step_down
 from .manager import run
 from .options import Config, ConfigError, new_config
+from .probes import address_flag, serve_probes
+from .requestlog import logged
 from .rivals import Run, run_until_rival
+
+
+async def run_observed(
+    run: Run, check: Run | None, probes: str, connection: Connection, config: Config
+) -> None:
+    """Run the manager with its log of writes, and with probes once `check` passes."""
+    if check:
+        await check(connection, config)
+    builders = [(logged(build), count) for build, count in config.controllers]
+    async with AsyncExitStack() as cleanup:
+        if probes != "0":
+            await serve_probes(probes, cleanup)
+        await run(connection, replace(config, controllers=tuple(builders)))
 
 
 def check_lease(config: Config) -> None:
     """Reject the cluster's own Lease, because taking it stops its other controllers."""
-    clusters_own = {"namespace": "kube-system", "name": "kube-controller-manager"}
-    if config.leader_elect and config.lease == clusters_own:
-        raise ConfigError(
-            "the Lease kube-controller-manager is for the cluster's own manager.\n"
-            "Put -replicaset,-deployment,-job at the front of that manager's\n"
-            "--controllers, and keep its entries (or * if it has none).\n"
-            f"Then add --leader-elect-resource-name={USER_AGENT} to this command."
-        )
+    if takes_clusters_lease(config):
+        problem = "the Lease kube-controller-manager is for the cluster's own manager."
+        raise ConfigError(f"{problem}\n{advise(config)}")
 
 
 def explain_failure(config: Config, error: Exception) -> str:
@@ -72,14 +85,6 @@ async def open_connection(config: Config, cleanup: AsyncExitStack) -> Connection
     return connection
 
 
-def suggest_namespace(record: logging.LogRecord) -> bool:
-    """Add the remedy to a log message about a forbidden list of all namespaces."""
-    text = record.getMessage()
-    if text.startswith("Watching") and "at the cluster scope" in text:
-        record.msg += "; to use a Role for a namespaced kind, add --namespace=NAME"
-    return True
-
-
 def step_down_at_exit(elector: Elector, cleanup: AsyncExitStack) -> None:
     """When `cleanup` ends, wait for any calls in threads, and then free the Lease."""
     # `asyncio.to_thread` gets a pool of ours, because we must be able to wait for it.
@@ -95,9 +100,8 @@ async def connect_and_run(config: Config, run: Run = run) -> None:
         if config.lease == LEASE:  # we may be taking kube-controller-manager's place
             log.info("Note that this manager has no garbage collector")
 
-        if config.namespace == "*":
-            log.addFilter(suggest_namespace)
-            cleanup.callback(log.removeFilter, suggest_namespace)
+        log.addFilter(remedies := new_remedy_filter(config))
+        cleanup.callback(log.removeFilter, remedies)
 
         if config.leader_elect:
             # This elector has the same identity as the one in `run`.
@@ -123,11 +127,20 @@ async def run_until_terminated(config: Config, run: Run = run) -> None:
         raise error from None
 
 
-def main(configure: Callable[..., Config] = new_config, run: Run = run) -> int:
+def main(
+    configure: Callable[..., Config] = new_config,
+    run: Run = run,
+    check: Run | None = None,
+    flags: Sequence[str] | None = None,
+) -> int:
     """Return the exit status: 2 for bad settings, or 1 for a lost Lease or a rival."""
     logging.basicConfig(level="INFO", format="%(asctime)s %(levelname)s %(message)s")
+    flags = sys.argv[1:] if flags is None else flags
     try:
-        asyncio.run(run_until_terminated(configure(*sys.argv[1:]), run))
+        with address_flag("health-probe", "/healthz and /readyz", flags) as parsed:
+            probes, others = parsed
+            run = partial(run_observed, run, check, probes)
+            asyncio.run(run_until_terminated(configure(*others), run))
     except (ConfigError, UnknownKindError) as error:
         sys.stderr.write(f"error: {error}\n")
         return 2

@@ -6,7 +6,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 from . import log
-from .client import Client, ignoring, log_failure
+from .client import APIError, Client, ignoring, log_failure
 from .expectations import Expectations, newer_than
 from .informer import Informers
 from .objects import Object, changed, key_of, timestamp
@@ -111,5 +111,8 @@ async def report_unsupported(client: Client, obj: Object, message: str) -> None:
         "message": message,
         "firstTimestamp": timestamp(client.now()),
     }
-    with ignoring("AlreadyExists"):
-        await client.create("Event", event)
+    try:
+        with ignoring("AlreadyExists"):
+            await client.create("Event", event)
+    except (APIError, OSError) as error:  # it is only a report, so the sync continues
+        log_failure("Recording an Event", error)

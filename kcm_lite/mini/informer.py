@@ -81,6 +81,8 @@ class InformerConnection:
         self.has_listed = False
         self.listed_at = 0.0
         self.delay = MIN_LIST_DELAY  # between the next failure and the list after it
+        self.failed = ""  # the plural of the kind, from a failure until the next watch
+        self.recovery_notice: asyncio.TimerHandle | None = None
 
     async def back_off(self) -> None:
         """Wait until `delay` has passed since a failure, and double it for the next."""
@@ -101,6 +103,9 @@ class InformerConnection:
         """
         if self.has_listed:
             WATCH_FAILURES[path] += 1
+            self.failed = path.rpartition("/")[2]
+            if self.recovery_notice:
+                self.recovery_notice.cancel()
             await self.back_off()
 
         self.has_listed = True
@@ -111,6 +116,13 @@ class InformerConnection:
 
     async def stream(self, path: str) -> AsyncIterator[Object]:
         """Send a watch request, and yield all of its events but the bookmarks."""
+        # If this watch is rejected too, the next list cancels the notice.
+        if self.failed:
+            notice = f"Watching {self.failed} has recovered"
+            loop = asyncio.get_running_loop()
+            self.recovery_notice = loop.call_later(MIN_LIST_DELAY + 4, log.info, notice)
+            self.failed = ""
+
         query = self.query | {"allowWatchBookmarks": "true"}
         if self.bookmark:  # it is newer than the last event that the informer has seen
             query["resourceVersion"] = self.bookmark

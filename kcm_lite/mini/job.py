@@ -13,7 +13,7 @@ from .objects import (
     parse_time,
     timestamp,
 )
-from .ownership import claim, watch_children
+from .ownership import children, claim, watch_children
 from .pods import (
     concurrently,
     create_pods,
@@ -70,6 +70,15 @@ def unsupported_fields(job: Object) -> list[str]:
         if value != allowed:
             fields.append(f"spec.{name}")
     return fields
+
+
+async def release_deleted(controller: Controller, job: Object) -> None:
+    """Remove the finalizer from an ignored Job's deleted pods, or they never go away."""
+    if "spec.managedBy" in unsupported_fields(job):
+        return  # another controller counts them
+    for pod in children(controller, "Pod", key_of(job)):
+        if is_tracked(pod) and is_terminating(pod):
+            await remove_finalizer(controller, pod)
 
 
 async def record_start(controller: Controller, job: Object) -> Object:
@@ -141,6 +150,7 @@ async def report_job(controller: Controller, job: Object, pods: list[Object]) ->
     active = [pod for pod in pods if is_active(pod)]
     ready = [pod for pod in active if is_ready(pod)]
     status: Object = {"active": len(active), "ready": len(ready)}
+    status["terminating"] = None  # another manager's count would block the Job's end
     conditions = {each["type"]: each for each in job["status"].get("conditions", [])}
 
     # 1. Record the verdict, after which `manage_job` stops the pods.
@@ -257,6 +267,7 @@ async def sync_job(controller: Controller, key: str) -> None:
 
     fields = ", ".join(unsupported_fields(job))
     if fields:
+        await release_deleted(controller, job)
         message = f"Ignoring this Job, because this manager does not support {fields}"
         await report_unsupported(controller.client, job, message)
         return

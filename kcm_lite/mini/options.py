@@ -58,7 +58,10 @@ def new_parser(
     if defaults.get("--namespace") is not False:
         flag("--namespace", "*", "the one namespace to manage, or * for all")
     flag("--leader-elect", "true", "wait for the Lease", nargs="?", const="true")
-    flag("--leader-elect-resource-name", lease["name"], "the name of the Lease")
+    meaning = "the name of the Lease"
+    if lease == {"namespace": "kube-system", "name": "kube-controller-manager"}:
+        meaning += "; on a real cluster, the default is rejected"
+    flag("--leader-elect-resource-name", lease["name"], meaning)
     flag("--leader-elect-resource-namespace", lease["namespace"], "its namespace")
     flag("--kube-api-qps", 20.0, "requests per second for each controller")
     flag("--kube-api-burst", 30, "requests that can be sent without a delay")

@@ -84,8 +84,10 @@ def available_condition(deployment: Object, status: Object) -> Object:
 def merge_conditions(obj: Object, updates: list[Object], now: float) -> list[Object]:
     """Return the object's conditions with some updates, and with their times."""
     conditions = {each["type"]: each for each in obj["status"].get("conditions", [])}
+    conditions.pop("ReplicaFailure", None)
     for update in updates:
-        previous = conditions.get(update["type"], {})
+        previous = dict(conditions.get(update["type"], {}))
+        previous.pop("message", None)
         merged = previous | update
         if previous.get("status") != update["status"]:
             merged["lastTransitionTime"] = timestamp(now)

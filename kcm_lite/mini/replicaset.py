@@ -34,12 +34,14 @@ async def report_replicas(
     if waiting:
         controller.queue.add_after(key_of(rs), min(waiting) - now)
 
+    conditions = rs.get("status", {}).get("conditions", [])
     status = {
         "replicas": len(pods),
         "fullyLabeledReplicas": len(pods),
         "readyReplicas": len(ready),
         "availableReplicas": len(ready) - len(waiting),
         "observedGeneration": rs["metadata"]["generation"],
+        "conditions": [each for each in conditions if each["type"] != "ReplicaFailure"],
     }
     await update_status(controller, rs, **status)
 

@@ -7,6 +7,7 @@ from dataclasses import replace
 from functools import partial
 
 from . import log
+from .advice import advise
 from .client import USER_AGENT, Client, Connection
 from .controller import Builder, Controller
 from .expectations import newer_than
@@ -17,10 +18,10 @@ from .options import Config
 Run = Callable[[Connection, Config], Coroutine[None, None, None]]
 
 CHILDREN = {"replicaset": "Pod", "deployment": "ReplicaSet", "job": "Pod"}
-RIVALS = {"kube-controller-manager", "k3s", *(f"{key}-controller" for key in CHILDREN)}
+MANAGERS = {"kube-controller-manager", "k3s", "kubelite"}
+RIVALS = MANAGERS | {f"{name}-controller" for name in CHILDREN}
 RIVAL_MESSAGE = """Stopping, because %s also writes the status of %s %s.
-Put %s at the front of that manager's
---controllers, and keep its entries (or * if it has none).
+%s
 Both managers may have created the same pods, so look for duplicates."""
 
 
@@ -44,11 +45,11 @@ def rivals_in(old: Object | None, new: Object) -> set[str]:
 async def run_until_rival(run: Run, connection: Connection, config: Config) -> None:
     """Run the manager, and return early if a rival writes a status that is ours."""
     children = {name: kind for name, kind in CHILDREN.items() if name in config.names}
+    advice = advise(config)
 
     def check(old: Object | None, new: Object | None) -> None:
         if new and not manager.cancelling() and (rivals := rivals_in(old, new)):
-            entries = ",".join(f"-{name}" for name in children)
-            log.error(RIVAL_MESSAGE, min(rivals), new["kind"], key_of(new), entries)
+            log.error(RIVAL_MESSAGE, min(rivals), new["kind"], key_of(new), advice)
             manager.cancel()
 
     def guarded(build: Builder, client: Client, informers: Informers) -> Controller:

@@ -39,7 +39,6 @@ def write(package: Mapping[str, bytes], folder: Path, chosen: Distribution) -> N
 
 def _supporting_files(chosen: Distribution) -> dict[str, bytes]:
     values = vars(chosen) | {"package": chosen.package, "simulator": library.NAME}
-    values["lease"] = chosen.name.replace("_", "-")
     templates = project.read_template(TEMPLATE)
     shared = project.read_template(project.TEMPLATE)  # with the operator's project
     texts = {name: Template(text).substitute(values) for name, text in templates.items()}

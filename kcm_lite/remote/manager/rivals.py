@@ -20,7 +20,7 @@ from kcm_lite.api.meta import Object
 from kcm_lite.remote.watch import Observer
 
 KINDS = {f"{kind.KIND.lower()}-controller": kind for kind in (Deployment, Job, ReplicaSet)}
-MANAGERS = ("kube-controller-manager", "k3s")
+MANAGERS = ("kube-controller-manager", "k3s", "kubelite")  # the last is MicroK8s
 
 
 class Rivals:

@@ -324,3 +324,15 @@ def test_a_switch_to_recreate_does_not_stall_as_in_1_34():
             return cluster.wait(WEB, timeout=2000)
 
     assert duration("small") < 30 < 300 < duration("full")
+
+
+def test_a_rollout_that_is_scaled_continues_if_its_event_is_rejected(deploy):
+    sandbox = deploy(4)
+    sandbox.inject(
+        {"fault": "callError", "error": "internal", "verb": "create", "resource": "events"}
+    )
+    roll_out(sandbox, "app:2", seconds=2)
+    sandbox.scale(WEB, 8)
+    sandbox.run_for(60)
+    assert sizes(sandbox) == {"app:1": 0, "app:2": 8}
+    assert any(text.startswith("Recording an Event failed") for *_, text in sandbox.log)

@@ -3,10 +3,13 @@
 import pytest
 
 from kcm_lite import workload
+from kcm_lite.mini.client import Client
 from kcm_lite.mini.controller import Controller, status_differs
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.objects import condition
 from kcm_lite.mini.options import new_config
+from kcm_lite.mini.pods import new_pod
+from kcm_lite.mini.tracking import is_tracked, set_tracked
 from kcm_lite.sim import Sandbox
 from tests.support.manifests import manifest
 
@@ -125,3 +128,25 @@ def test_both_conditions_of_a_success_have_its_reason(start):
 def test_an_empty_list_of_uids_is_the_same_as_an_omitted_one(version, uids, differs):
     job = {"apiVersion": version, "status": {"uncountedTerminatedPods": {"succeeded": ["a"]}}}
     assert status_differs(job, {"uncountedTerminatedPods": uids}) == differs
+
+
+@pytest.mark.parametrize("has_events", [True, False])
+def test_only_the_deleted_pods_of_an_ignored_job_lose_their_finalizer(start, has_events):
+    outage = {"fault": "callError", "error": "internal", "verb": "create", "resource": "events"}
+    sandbox = start(workload("Job", "report", parallelism=2), faults=[] if has_events else [outage])
+    sandbox.run_for(10)
+    sandbox.patch("job/report", {"spec": {"suspend": True}})
+    sandbox.run_for(10)
+    deleted, kept = sandbox.read_all("pods")
+    sandbox.delete(f"pod/{deleted['metadata']['name']}")
+    sandbox.run_for(60)
+    assert sandbox.read_all("pods") == [kept] and is_tracked(kept)
+
+
+def test_the_deleted_pod_of_another_controllers_job_keeps_its_finalizer(start):
+    sandbox = start(workload("Job", "report", managedBy="example.com/queue"))
+    pod = set_tracked(new_pod(sandbox.read("job/report")), True)
+    pod = sandbox.call(lambda connection: Client(connection).create("Pod", pod))
+    sandbox.delete(f"pod/{pod['metadata']['name']}")
+    sandbox.run_for(60)
+    assert [is_tracked(each) for each in sandbox.read_all("pods")] == [True]

@@ -10,20 +10,24 @@ import threading
 from collections import defaultdict
 from functools import partial
 from types import SimpleNamespace
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, Mock
 
+import aiohttp
 import pytest
 
 from kcm_lite.mini import connection as connection_module
 from kcm_lite.mini import leaderelection, log
 from kcm_lite.mini.__main__ import main
-from kcm_lite.mini.client import APIError, UnknownKindError, log_failure
+from kcm_lite.mini.client import APIError, Client, UnknownKindError, log_failure
+from kcm_lite.mini.controller import Controller
 from kcm_lite.mini.informer import Informer
-from kcm_lite.mini.options import new_config
+from kcm_lite.mini.options import ConfigError, new_config
 from kcm_lite.notebook import workload
 
 NOT_FOUND = {"status": "Failure", "reason": "NotFound"}
 OWN_LEASE = "--leader-elect-resource-name=mine"
+LEASE_FLAGS = "--leader-elect-resource-namespace and --leader-elect-resource-name"
+PROBES = "--health-probe-bind-address"
 
 
 @pytest.fixture
@@ -70,7 +74,7 @@ def test_the_clusters_own_lease_is_rejected_before_connecting(connection, capsys
     message = " ".join(capsys.readouterr().err.split())
     assert re.search(
         r"-replicaset,-deployment,-job at the front .* --controllers, and keep its entries "
-        r"\(or \* if it has none\)\. Then add --leader-elect-resource-name=my-manager",
+        r"\(or \* if it has none\)\..* Then add --leader-elect-resource-name=my-manager",
         message,
     )
 
@@ -168,11 +172,85 @@ def test_a_forbidden_list_suggests_a_namespace_if_there_is_such_a_flag(connectio
     assert caplog.messages[1:] == [f"Watching Pods failed: {message}{remedy}"]
 
 
+def test_a_forbidden_lease_names_the_flags_that_move_it(connection, caplog):
+    async def run(connection, config):
+        for message in "leases is forbidden", "no route":
+            log_failure("Acquiring the Lease", APIError({"message": message}))
+
+    main(run=run)
+    assert "forbidden; allow that, or move the Lease with " + LEASE_FLAGS in caplog.messages[1]
+    assert caplog.messages[2] == "Acquiring the Lease failed: no route"
+
+
+def test_a_standby_names_the_lease_and_explains_it_once(connection, caplog):
+    async def run(connection, config):
+        elector = leaderelection.Elector(Client(connection), config.lease)
+        for holder in "a", "b":
+            elector.may_take({"holderIdentity": holder})
+
+    main(run=run)
+    first, second = caplog.messages[1:]
+    assert first.startswith("Standing by, because a holds the Lease kube-system/mine.")
+    assert "another namespace needs its own Lease" in first and LEASE_FLAGS in first
+    assert second == "Standing by, because b holds the Lease kube-system/mine"
+
+
+def test_the_writes_of_any_controller_are_logged(connection, caplog):
+    async def sync(controller, key):
+        await controller.client.create("Pod", pod)
+
+    async def run(connection, config):
+        connection.request.side_effect = [pod, NOT_FOUND]
+        ((build, _),) = config.controllers
+        controller = build(Client(connection), defaultdict(Informer))
+        await controller.sync(controller, "node-1")
+
+    pod = {"kind": "Pod", "metadata": {"namespace": "shop", "name": "web"}}
+    main(partial(new_config, known={"own": lambda *parts: Controller(*parts, "Node", sync)}), run)
+    assert caplog.messages[1:] == ["Node node-1: created Pod shop/web"]
+
+
+def test_it_answers_probes_quietly_and_configure_does_not_get_their_flag(connection, caplog):
+    async def run(connection, config):
+        port = re.fullmatch(r"Serving /readyz on port (\d+)", caplog.messages[1])[1]
+        for path in "healthz", "readyz", "metrics":
+            async with aiohttp.request("GET", f"http://127.0.0.1:{port}/{path}") as response:
+                statuses.append(response.status)
+
+    statuses, configure = [], Mock(side_effect=new_config)
+    caplog.set_level("INFO", "aiohttp.access")
+    sys.argv[1:] = [PROBES, "127.0.0.1:0", OWN_LEASE]
+    main(configure, run)
+    assert statuses == [200, 200, 404] and len(caplog.messages) == 2
+    configure.assert_called_once_with(OWN_LEASE)
+
+
+def test_nothing_listens_if_the_programs_check_fails(connection, caplog):
+    sys.argv += [f"{PROBES}=127.0.0.1:0"]
+    assert main(check=AsyncMock(side_effect=ConfigError("no"))) == 2
+    assert caplog.messages == ["Connected to https://api.test"]
+
+
+@pytest.mark.parametrize("address", ["", "8080", "127.0.0.1:http", "127.0.0.1:70000"])
+def test_a_bad_address_for_probes_is_explained(connection, capsys, address):
+    sys.argv += [f"{PROBES}={address}"]
+    assert main(run=AsyncMock()) == 2
+    assert f"error: {PROBES}: cannot listen on {address!r}" in capsys.readouterr().err
+
+
+def test_the_help_ends_with_the_flag_for_probes(connection, capsys):
+    with pytest.raises(SystemExit):
+        main(flags=["--help"])
+    text = " ".join(capsys.readouterr().out.split())
+    assert (text.count("usage:"), text.count("options:")) == (1, 1)
+    assert f"(default: 5) {PROBES} ADDRESS where to serve /healthz and /readyz" in text
+
+
 def test_it_exits_with_status_1_beside_a_manager_that_writes_the_same_status(connection, caplog):
     async def run(connection, config):
         informers = defaultdict(Informer)
         for build, _ in config.controllers:
-            build(None, informers)
+            build(Client(connection), informers)
         for version in 1, 2:
             entry = {"manager": "k3s", "subresource": "status", "time": str(version)}
             job = workload("Job", "report") | {"status": {"active": version}}

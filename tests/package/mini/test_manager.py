@@ -111,7 +111,11 @@ def test_only_the_http_side_imports_other_packages():
                 names = [] if node.level else [node.module]
             for name in {name.split(".")[0] for name in names} - sys.stdlib_module_names:
                 outside.setdefault(path.name, set()).add(name)
-    assert outside == {"connection.py": {"aiohttp", "yaml"}, "login.py": {"yaml"}}
+    assert outside == {
+        "connection.py": {"aiohttp", "yaml"},
+        "login.py": {"yaml"},
+        "probes.py": {"aiohttp"},
+    }
 
 
 def test_a_renamed_copy_imports_with_only_the_standard_library(tmp_path):

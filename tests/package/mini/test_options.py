@@ -80,7 +80,8 @@ def test_the_help_explains_each_flag_with_its_default(monkeypatch, capsys):
         "--kubeconfig FILE the cluster to manage (required outside a pod)",
         f"--controllers VALUE the controllers to run (default: {','.join(CONTROLLERS)})",
         "--leader-elect [VALUE] wait for the Lease (default: true)",
-        "--leader-elect-resource-name VALUE the name of the Lease (default: kube-controller-",
+        "--leader-elect-resource-name VALUE the name of the Lease; on a real cluster, the",
+        "default is rejected (default: kube-controller-",
         "--leader-elect-resource-namespace VALUE its namespace (default: kube-system)",
         "--kube-api-qps VALUE requests per second for each controller (default: 20.0)",
         "--kube-api-burst VALUE requests that can be sent without a delay (default: 30)",
@@ -108,3 +109,9 @@ def test_the_help_has_the_default_controllers(capsys, defaults, names):
     with pytest.raises(SystemExit):
         new_config("--help", known={"a": None, "b": None}, defaults=defaults)
     assert f"the controllers to run (default: {names})" in " ".join(capsys.readouterr().out.split())
+
+
+def test_the_help_does_not_warn_about_a_programs_own_lease(capsys):
+    with pytest.raises(SystemExit):
+        new_config("--help", lease={"namespace": "default", "name": "budgets"})
+    assert "the name of the Lease (default: budgets)" in " ".join(capsys.readouterr().out.split())

@@ -49,7 +49,7 @@ def stops(sandbox):
 
 
 @pytest.mark.parametrize("kind", ["ReplicaSet", "Job", "Deployment"])
-@pytest.mark.parametrize("manager", [UPSTREAM, "k3s", "KIND-controller"])
+@pytest.mark.parametrize("manager", [UPSTREAM, "k3s", "kubelite", "KIND-controller"])
 def test_a_rivals_write_stops_it(stops, kind, manager):
     manager = manager.replace("KIND", kind.lower())
     assert stops(*(version(n, n, entry(n, manager), kind=kind) for n in (1, 2)))
@@ -64,6 +64,13 @@ def test_the_message_has_the_remedy_and_appears_once(sandbox, stops):
     )
     assert "Put -replicaset,-job at the front" in message
     assert "look for duplicates" in message
+    assert "another name" not in message
+
+
+def test_an_own_controller_named_job_is_told_that_another_name_avoids_the_stop(sandbox, stops):
+    known = {"job": lambda *parts: CONTROLLERS["job"](*parts)}
+    assert stops(version(1, 0), version(2, 1, entry(1)), config=new_config(known=known))
+    assert "named job only observes, give it another name" in sandbox.log[0][2]
 
 
 HARMLESS = {

@@ -11,6 +11,7 @@ from kcm_lite.mini.informer import WATCH_TIMEOUT, Informer, run_informer
 from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from kcm_lite.notebook import workload
+from kcm_lite.sim import Sandbox
 
 WATCH_ENDS = 120  # seconds after the start
 
@@ -106,3 +107,19 @@ def test_a_listed_object_is_not_kept_in_memory_after_it_has_changed(sandbox):
         return sys.getrefcount(listed) - sys.getrefcount(unreferenced)
 
     assert sandbox.call(story) == 0
+
+
+def test_a_watch_says_once_that_it_has_recovered_but_not_while_only_its_lists_succeed():
+    async def manager(connection):
+        async def rejected():
+            yield {"status": "Failure", "message": "forbidden"}
+
+        stream = connection.stream
+        connection.stream = lambda path: rejected() if sandbox.now < 100 else stream(path)
+        await run(connection, new_config("--leader-elect=false", "--controllers=job"))
+
+    with Sandbox() as sandbox:
+        sandbox.start(manager).run_for(1000)
+    *failures, recovery = (text for *_, text in sandbox.log if "Watching pods" in text.capitalize())
+    assert set(failures) == {"Watching Pods failed: forbidden"}
+    assert recovery == "Watching pods has recovered"

@@ -1,5 +1,6 @@
-"""Health probes, and metrics under the names that controller-runtime uses."""
+"""Metrics under the names that controller-runtime uses."""
 
+from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import AsyncExitStack
 from dataclasses import replace
@@ -11,12 +12,12 @@ from prometheus_client.aiohttp import make_aiohttp_handler
 from prometheus_client.core import CounterMetricFamily
 from prometheus_client.registry import Collector
 
-from . import log
 from .client import APIError, Client, Connection, path_of
 from .controller import Builder, Controller
-from .informer import WATCH_FAILURES, Informers
+from .informer import WATCH_FAILURES, Informer, Informers
 from .manager import run
-from .options import Config, ConfigError
+from .options import Config
+from .probes import listen
 
 SYNCS = Counter("controller_runtime_reconcile_total", "Finished syncs", ["controller", "result"])
 ERRORS = Counter("controller_runtime_reconcile_errors_total", "Failed syncs", ["controller"])
@@ -77,30 +78,13 @@ def build_measured(build: Builder, client: Client, informers: Informers) -> Cont
     return controller
 
 
-async def answer_probe(request: web.Request) -> web.Response:
-    """Any answer shows that the checks at startup have passed, and the event loop is running."""
-    return web.Response(text="ok")
+async def run_monitored(connection: Connection, config: Config, address: str) -> None:
+    """Run the manager, and serve its metrics."""
+    informers: Informers = defaultdict(Informer)
+    for build, _ in config.controllers:  # a standby has the series too
+        start_at_zero(build(Client(connection), informers))
 
-
-async def run_monitored(connection: Connection, config: Config, health: str, metrics: str) -> None:
-    """Run the manager, and listen on each address that is not "0"."""
-    probes = [web.get("/healthz", answer_probe), web.get("/readyz", answer_probe)]
-    scrape = [web.get("/metrics", make_aiohttp_handler())]
     async with AsyncExitStack() as cleanup:
-        for name, address, routes in ("health-probe", health, probes), ("metrics", metrics, scrape):
-            if address == "0":
-                continue
-            runner = web.AppRunner(web.Application(), access_log=None, shutdown_timeout=1)
-            runner.app.add_routes(routes)
-            await runner.setup()
-            cleanup.push_async_callback(runner.cleanup)
-            try:
-                host, port = address.rsplit(":", 1)
-                await web.TCPSite(runner, host.strip("[]") or None, int(port)).start()
-            except (OSError, ValueError, OverflowError) as error:
-                cause = error if isinstance(error, OSError) else "it is not HOST:PORT"
-                problem = f"--{name}-bind-address: cannot listen on {address!r} ({cause})"
-                raise ConfigError(f"{problem}; use a free address such as :8080, or 0") from None
-            log.info("Serving %s on port %d", routes[-1].path, runner.addresses[0][1])
+        await listen("metrics", address, [web.get("/metrics", make_aiohttp_handler())], cleanup)
         measured = [(partial(build_measured, build), count) for build, count in config.controllers]
         await run(connection, replace(config, controllers=tuple(measured)))

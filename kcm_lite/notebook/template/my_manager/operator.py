@@ -1,18 +1,18 @@
 """The operator's command. It runs none of the built-in controllers."""
 
-import argparse
 import sys
 from collections import defaultdict
 from functools import partial
 from typing import Any
 
 from .__main__ import main
-from .client import APIError, Client, ignoring, path_of
+from .client import APIError, Client, Connection, ignoring, path_of
 from .informer import Informer, Informers
 from .manager import run
 from .names import NAMESPACE, OPERATOR
 from .objects import key_of
 from .options import Config, ConfigError, new_config
+from .probes import address_flag
 from .supervision import supervised
 from .website import new_website_controller
 
@@ -29,12 +29,13 @@ def operator_config(*flags: str) -> Config:
     return new_config(*flags, known=known, lease=OPERATOR_LEASE, defaults=defaults)
 
 
-async def check_and_run(health: str, metrics: str, connection: Any, config: Config) -> None:
-    """Check that the operator could lead, so that a broken one never becomes ready, and run it."""
+async def check_startup(connection: Any, config: Config) -> None:
+    """Check that the operator could lead, so that a broken one never becomes ready."""
     connection.session.headers["User-Agent"] = OPERATOR
     client = Client(connection)
     informers: Informers = defaultdict(Informer)
-    controllers = [build(client, informers) for build, _ in config.controllers]
+    for build, _ in config.controllers:
+        build(client, informers)
     try:
         for kind in informers:
             problem = f"cannot list the kind {kind}"
@@ -45,28 +46,21 @@ async def check_and_run(health: str, metrics: str, connection: Any, config: Conf
                 await client.get("Lease", key_of({"metadata": config.lease}))
     except (APIError, OSError) as error:
         raise ConfigError(f"{problem}: {error}\nApply the CRD and the RBAC rules first.") from None
-    if health == metrics == "0":
-        return await run(connection, config)
-    from .monitoring import run_monitored, start_at_zero  # its libraries take 6 MB
 
-    for controller in controllers:  # a standby has the series too
-        start_at_zero(controller)
-    await run_monitored(connection, config, health, metrics)
+
+async def run_with_metrics(address: str, connection: Connection, config: Config) -> None:
+    """Run the manager, and serve metrics unless the address is "0"."""
+    if address == "0":
+        return await run(connection, config)
+    from .monitoring import run_monitored  # its libraries take 6 MB
+
+    await run_monitored(connection, config, address)
 
 
 def run_operator() -> int:
     """Run the operator, and return its exit status."""
-    parser = argparse.ArgumentParser(usage=argparse.SUPPRESS, add_help=False, allow_abbrev=False)
-    for name, paths in ("health-probe", "/healthz and /readyz"), ("metrics", "/metrics"):
-        meaning = f"where to serve {paths}, such as :8080 (default: 0, which is off)"
-        parser.add_argument(f"--{name}-bind-address", default="0", metavar="ADDRESS", help=meaning)
-    options, flags = parser.parse_known_args()
-    start = partial(check_and_run, options.health_probe_bind_address, options.metrics_bind_address)
-    try:
-        return main(lambda *_: operator_config(*flags), start)
-    finally:
-        if "--help" in flags or "-h" in flags:
-            sys.stdout.write(parser.format_help().removeprefix("options:\n"))
+    with address_flag("metrics", "/metrics", sys.argv[1:]) as (address, flags):
+        return main(operator_config, partial(run_with_metrics, address), check_startup, flags)
 
 
 if __name__ == "__main__":

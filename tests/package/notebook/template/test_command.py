@@ -119,6 +119,18 @@ def test_an_operator_that_cannot_work_exits_with_the_cause(
     assert message in log and not re.search("Traceback|Became the leader", log)
 
 
+def test_it_is_never_ready_without_its_rbac_rules(api, folder, kubeconfig):
+    account = {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": "no-rules"}}
+    request = api.request("POST", f"{api.create(account, 'default')}/token", {})
+    config = yaml.safe_load(kubeconfig.read_text())
+    config["users"][0]["user"] = {"token": request.json()["status"]["token"]}
+    (folder / "no-rules").write_text(json.dumps(config))
+    with operator(folder, folder / "no-rules", *LISTENERS) as process:
+        assert process.wait(120) == 2
+    log = (folder / "operator.log").read_text()
+    assert "websites.example.com is forbidden" in log and "Serving" not in log
+
+
 def test_a_login_program_replaces_a_token_that_the_server_rejects(api, folder, kubeconfig):
     config = yaml.safe_load(kubeconfig.read_text())
     token = config["users"][0]["user"]["token"]
@@ -130,7 +142,9 @@ def test_a_login_program_replaces_a_token_that_the_server_rejects(api, folder, k
     (folder / "exec.kubeconfig").write_text(json.dumps(config))
     with operator(folder, folder / "exec.kubeconfig", "--leader-elect=false"):
         create_website(api, "logged-in")
+        logged(folder, "INFO Website default/logged-in: updated the status of Website")
     log = (folder / "operator.log").read_text()
+    assert log.count("patched ConfigMap default/logged-in") == 1
     assert not re.search(f"Serving|do-not-print|{token}", log)
 
 

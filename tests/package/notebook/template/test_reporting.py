@@ -145,7 +145,7 @@ def test_only_real_writes_are_logged_by_default_without_bodies(reader, sandbox, 
     async def sync(controller, key):
         website = await controller.client.get("Website", key)
         await controller.client.update(website, "?dryRun=All")
-        await controller.client.update(website, "?fieldManager=test")
+        await controller.client.update(website, "/status?fieldManager=test")
 
     logged = []
     monkeypatch.setattr(reader.log, "debug", lambda text, *a: logged.append(("DEBUG", text % a)))
@@ -154,9 +154,9 @@ def test_only_real_writes_are_logged_by_default_without_bodies(reader, sandbox, 
     path = "/apis/example.com/v1/namespaces/default/websites/blog"
     assert logged == [
         ("DEBUG", "Syncing Website default/blog"),
-        ("DEBUG", f"GET {path}"),
-        ("DEBUG", f"PUT {path}"),
-        ("INFO", f"PUT {path}"),
+        ("DEBUG", f"Website default/blog: GET {path}"),
+        ("DEBUG", f"Website default/blog: PUT {path}?dryRun=All"),
+        ("INFO", "Website default/blog: updated the status of Website default/blog"),
     ]
 
 
@@ -189,5 +189,5 @@ def test_the_writes_of_a_sync_are_logged_but_not_those_of_the_lease():
     written = {request.path for request in sandbox.requests if request.method == "PUT"}
     log = "\n".join(text for _, _, text in sandbox.log)
     assert any("/leases/" in path for path in written)
-    assert "PUT /apis/apps/v1/namespaces/default/deployments/web" in log
-    assert "/leases" not in log
+    assert "Deployment default/web: updated Deployment default/web" in log
+    assert "updated Lease" not in log

@@ -7,7 +7,7 @@ import sys
 from collections import defaultdict
 from contextlib import closing, suppress
 from types import SimpleNamespace
-from unittest.mock import Mock
+from unittest.mock import AsyncMock, Mock
 
 import aiohttp
 import pytest
@@ -16,6 +16,7 @@ from prometheus_client import REGISTRY
 from kcm_lite.sim import Sandbox
 
 ANY_PORT = "127.0.0.1:0"
+CONNECTION = SimpleNamespace(now=None)
 
 
 @pytest.fixture(scope="module")
@@ -45,13 +46,17 @@ def command(operator, monkeypatch):
     """Run the command up to its connection. Return the addresses and the config that it chose."""
 
     def run(*flags):
-        def main(configure, start):
-            return start("connection", configure(*flags))
+        async def run_until_terminated(config, start):
+            run_with_metrics, check, health = start.args
+            assert check is operator.check_startup
+            chosen.extend([health, *run_with_metrics.args, config])
 
+        chosen = []
         monkeypatch.setattr(sys, "argv", ["operator", *flags])
-        monkeypatch.setattr(operator, "main", main)
-        monkeypatch.setattr(operator, "check_and_run", lambda a, b, _, config: (a, b, config))
-        return operator.run_operator()
+        monkeypatch.setattr("logging.basicConfig", lambda **_: None)
+        monkeypatch.setitem(operator.main.__globals__, "run_until_terminated", run_until_terminated)
+        operator.run_operator()
+        return tuple(chosen)
 
     return run
 
@@ -85,23 +90,17 @@ def test_the_help_is_one_list_of_all_flags(command, capsys, flag):
 
 
 @pytest.fixture
-def check(reader, operator, monitoring, monkeypatch):
+def check(reader, operator):
     """Run the checks at startup. Return the connection, which records what happened."""
 
-    def check(response, health="0", metrics="0"):
+    def check(response):
         async def request(method, path, body):
             connection.requests.append(f"{method} {path}")
             return response
 
-        async def run(given, given_config, *addresses):
-            assert (given, given_config) == (connection, config)
-            connection.runs.append(addresses)
-
-        config, session = reader.operator_config(), SimpleNamespace(headers={})
-        connection = SimpleNamespace(session=session, request=request, now=0, requests=[], runs=[])
-        monkeypatch.setattr(operator, "run", run)
-        monkeypatch.setattr(monitoring, "run_monitored", run)
-        asyncio.run(operator.check_and_run(health, metrics, connection, config))
+        session = SimpleNamespace(headers={})
+        connection = SimpleNamespace(session=session, request=request, now=0, requests=[])
+        asyncio.run(operator.check_startup(connection, reader.operator_config()))
         return connection
 
     return check
@@ -121,16 +120,11 @@ def test_it_lists_each_kind_under_its_own_name_before_it_runs(check):
         "GET /apis/apps/v1/deployments?limit=1",
         "GET /apis/coordination.k8s.io/v1/namespaces/my-operator/leases/my-operator",
     ]
-    assert (connection.session.headers, connection.runs) == ({"User-Agent": "my-operator"}, [()])
+    assert connection.session.headers == {"User-Agent": "my-operator"}
 
 
-@pytest.mark.parametrize("addresses", [(":1", "0"), ("0", ":2"), (":1", ":2")])
-def test_either_address_turns_monitoring_on(check, addresses):
-    assert check({"items": []}, *addresses).runs == [addresses]
-
-
-def test_each_series_is_zero_before_the_operator_leads(check):
-    check({"items": []}, metrics=":2")
+def test_each_series_is_zero_before_the_operator_leads(monitored):
+    monitored(AsyncMock(), ANY_PORT)
     for result in "success", "error", "requeue":
         labels = {"controller": "website", "result": result}
         assert REGISTRY.get_sample_value("controller_runtime_reconcile_total", labels) == 0
@@ -159,13 +153,14 @@ def test_it_does_not_start_if_it_cannot_list_a_kind(reader, check):
 
 
 @pytest.fixture
-def monitored(reader, monitoring, monkeypatch, caplog):
-    """Start the listeners, and call ``manager(connection, config)`` in place of the manager."""
+def monitored(reader, operator, monitoring, monkeypatch, caplog):
+    """Serve the metrics, and call ``manager(connection, config)`` in place of the manager."""
 
-    def monitored(manager, health, metrics, config=None):
+    def monitored(manager, address, config=None):
         monkeypatch.setattr(monitoring, "run", manager)
+        monkeypatch.setattr(operator, "run", manager)
         config = config or reader.operator_config()
-        asyncio.run(monitoring.run_monitored("connection", config, health, metrics))
+        asyncio.run(operator.run_with_metrics(address, CONNECTION, config))
 
     caplog.set_level("INFO", reader.log.name)
     return monitored
@@ -180,33 +175,27 @@ async def fetch(port, path):
         return response.status, await response.text()
 
 
-def test_each_listener_serves_its_own_paths_until_the_manager_exits(monitored, caplog):
+def test_the_metrics_are_served_until_the_manager_exits(monitored, caplog):
     async def manager(connection, config):
-        assert connection == "connection"
-        probes, metrics = ports(caplog)["/readyz"], ports(caplog)["/metrics"]
-        assert await fetch(probes, "/healthz") == await fetch(probes, "/readyz") == (200, "ok")
-        assert (await fetch(probes, "/metrics"))[0] == (await fetch(metrics, "/readyz"))[0] == 404
-        assert "# TYPE workqueue_depth gauge" in (await fetch(metrics, "/metrics"))[1]
+        assert connection is CONNECTION
+        port = ports(caplog)["/metrics"]
+        assert (await fetch(port, "/readyz"))[0] == 404
+        assert "# TYPE workqueue_depth gauge" in (await fetch(port, "/metrics"))[1]
 
     caplog.set_level("INFO", "aiohttp.access")
-    monitored(manager, ANY_PORT, ANY_PORT)
-    assert len(caplog.records) == 2, "a probe every few seconds must not fill the log"
+    monitored(manager, ANY_PORT)
+    assert len(caplog.records) == 1, "a scrape every few seconds must not fill the log"
 
 
-@pytest.mark.parametrize(
-    ("health", "metrics", "served"), [("0", ANY_PORT, "/metrics"), (ANY_PORT, "0", "/readyz")]
-)
-def test_an_address_of_0_turns_a_listener_off(monitored, caplog, health, metrics, served):
-    monitored(lambda *_: asyncio.sleep(0), health, metrics)
-    assert list(ports(caplog)) == [served]
+def test_an_address_of_0_turns_the_metrics_off(monitored, caplog):
+    monitored(manager := AsyncMock(), "0")
+    assert manager.called and not ports(caplog)
 
 
 @pytest.mark.parametrize("address", ["8080", "127.0.0.1:http", "127.0.0.1:70000"])
 def test_a_bad_address_is_explained(reader, monitored, address):
-    with pytest.raises(reader.ConfigError, match=f"^--health-probe-bind-address: .*'{address}'"):
-        monitored(None, address, "0")
     with pytest.raises(reader.ConfigError, match=r"^--metrics-bind-address: .*use a free address"):
-        monitored(None, "0", address)
+        monitored(None, address)
 
 
 def test_the_metrics_have_the_names_and_labels_of_controller_runtime(
@@ -241,7 +230,7 @@ def test_the_metrics_have_the_names_and_labels_of_controller_runtime(
     def value(name, **labels):
         return REGISTRY.get_sample_value(name, {"controller": "gizmo"} | labels)
 
-    monitored(manager, "0", "0", reader.new_config(known={"gizmo": build}))
+    monitored(manager, ANY_PORT, reader.new_config(known={"gizmo": build}))
     results = "success", "requeue", "error"
     assert [value("controller_runtime_reconcile_total", result=r) for r in results] == [1, 1, 2]
     assert value("controller_runtime_reconcile_errors_total") == 2
@@ -256,5 +245,5 @@ def test_an_address_can_have_no_host_or_an_ipv6_one(reader, monitored, monkeypat
     site = Mock(side_effect=OSError("the address is in use"))
     monkeypatch.setattr("aiohttp.web.TCPSite", site)
     with pytest.raises(reader.ConfigError, match="the address is in use"):
-        monitored(None, address, "0")
+        monitored(None, address)
     assert site.call_args.args[1:] == (host, 80)

@@ -350,6 +350,30 @@ def test_edits_beside_the_fix_for_adopted_pods_merge_with_it(tmp_path, download)
     assert "update(prepare(" in source and "lambda pod: set_tracked" in source
 
 
+def test_an_edit_in_each_cell_merges_with_the_log_the_advice_and_the_takeover(tmp_path, download):
+    released_notebooks(tmp_path, release="91c55b3e")
+    edits = {
+        "options": ('"its namespace"', '"its own namespace"'),
+        "replicaset": ("min(waiting) - now)", "min(waiting) - now + 0.5)"),
+        "job": ("all_counted = all(", "all_counted = True and all("),
+        "controller": ('"type": "Warning"', '"type": "Normal"'),
+        "progress": ("conditions.values())\n\n\nasync", "conditions.values())[:]\n\n\nasync"),
+        "informer": ("MAX_LIST_DELAY = 30", "MAX_LIST_DELAY = 20"),
+        "rivals": ("look for duplicates.", "look for twins."),
+        "__main__": ("return 130", "return 131"),
+    }
+    for old, new in [*edits.values(), ("Ignoring this Job", "Skipping this Job")]:
+        change(tmp_path, old, new)
+    output, files = download()
+    assert "Warning" not in output
+    for module, (_, new) in edits.items():
+        assert new.partition("\n")[0] in files[f"my_manager/{module}.py"].decode()
+    job = files["my_manager/job.py"].decode()
+    assert "Skipping" in job and "await release_deleted(" in job and '["terminating"]' in job
+    advice = run_command(files, tmp_path / "wheel", "my_manager", "--controllers=job")
+    assert "Put -job at the front" in advice
+
+
 def test_an_edit_to_the_finish_time_merges_with_the_fix_for_sidecars(tmp_path, download):
     change(released_notebooks(tmp_path, release="3ea6caea"), "max(parse_time(", "min(parse_time(")
     output, files = download()

@@ -41,6 +41,7 @@ def rivals(stop):
         pytest.param(version(0), version(1, 1), True, id="its first write"),
         pytest.param(version(1, 1), version(2, 2), True, id="a later write"),
         pytest.param(version(0), version(1, 1, "k3s"), True, id="k3s"),
+        pytest.param(version(0), version(1, 1, "kubelite"), True, id="MicroK8s"),
         pytest.param(version(1, 1), version(2, 1), False, id="our write after a handover"),
         pytest.param(version(1, 1), version(2), False, id="we take over its last field"),
         pytest.param(version(1), version(1, 1), False, id="a restore of managedFields"),
