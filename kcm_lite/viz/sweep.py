@@ -335,7 +335,9 @@ def _start_pool(fn: Callable[..., Any], points: list[Point]) -> Executor:
         from concurrent.futures.process import ProcessPoolExecutor
 
         pool = ProcessPoolExecutor(workers, multiprocessing.get_context(method))
-        pool.submit(os.getpid).result()
+        # Python warns of a fork beside threads, but nothing else can pass on a notebook's code.
+        with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+            pool.submit(os.getpid).result()
     except BrokenExecutor:
         hint = 'workers import the script, so it needs if __name__ == "__main__":'
         raise _PoolUnavailable(f"the workers exited immediately ({method}: {hint})") from None

@@ -19,7 +19,11 @@ from tests.support.manifests import crd, manifest, widget
 from tests.support.programs import require
 from tests.support.serve import JSON_PATCH, STRATEGIC, collection_of
 
-pytestmark = pytest.mark.slow
+pytestmark = [
+    pytest.mark.slow,
+    # Some samples have CEL expressions, which Python 3.15 cannot check yet.
+    pytest.mark.filterwarnings("ignore:(?s).*skipped the CEL expressions"),
+]
 
 TABLE = {"Accept": "application/json;as=Table;v=v1;g=meta.k8s.io"}
 NEW_COLUMNS = {"ServiceAccount"}  # 1.36 no longer has the Secrets column

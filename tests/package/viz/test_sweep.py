@@ -89,6 +89,15 @@ def test_an_annotation_can_name_what_only_type_checkers_import() -> None:
     assert sweep(double, {"a": [1, 2]}).iloc[:, -1].tolist() == [2, 4]
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux forks its workers")
+def test_a_kernels_threads_cause_no_warning(monkeypatch, recwarn) -> None:
+    monkeypatch.setattr(module, "_start_method", lambda needs_main: "fork")
+    with ThreadPoolExecutor(1) as threads:
+        threads.submit(int).result()
+        module._start_pool(product, [{"a": 1, "b": 1}]).shutdown()
+    assert not recwarn
+
+
 def test_the_executor_stays_open(pool: Executor) -> None:
     sweep(product, {"a": [1], "b": [1]}, pool)
     assert pool.submit(product, 2, 3).result() == 6
