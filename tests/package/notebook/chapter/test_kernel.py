@@ -86,7 +86,7 @@ def test_one_paste_repeats_an_edit_also_after_it_has_changed(chapter):
 @pytest.mark.parametrize(
     ("old", "new", "error"),
     [
-        ("return 0", "return (", "SyntaxError"),
+        ("return 0", "return )", "SyntaxError"),
         ("return 0", "return typo", "'typo' is not defined in pods.py"),
         ("return 0", "return 0\n1 / 0", "ZeroDivisionError"),
         ("mini.pods", "pods", "must start with a line such as"),

@@ -25,7 +25,7 @@ modules = [import_module(".".join(p.with_suffix("").parts)) for p in paths if p.
 
 def describe(value):
     if inspect.isclass(value) and value.__module__.startswith("kcm_lite"):
-        members = vars(value).items()
+        members = [(k, v) for k, v in vars(value).items() if k != "__firstlineno__"]
         simple = {k: describe(v) for k, v in members if inspect.isfunction(v) or type(v) in (int, float)}
         return repr([sorted(simple.items()), getattr(value, "__struct_defaults__", None)])
     if inspect.isfunction(value):
