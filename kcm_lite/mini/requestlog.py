@@ -3,6 +3,7 @@
 
 import re
 from contextvars import ContextVar
+from typing import Any
 
 from . import log
 from .client import API_VERSIONS, Client, plural_of
@@ -33,10 +34,15 @@ class LoggingClient(Client):
         self.inner = inner
         self.shows_status = shows_status  # whether status writes are for `info` too
 
+    def __getattr__(self, name: str) -> Any:
+        """Offer whatever else the other client has, such as its `qps`."""
+        return getattr(self.inner, name)
+
     async def send(self, method: str, path: str, body: Object | None = None) -> Object:
         """Send a request, and log it if it succeeds. The worker logs a failure."""
         response = await self.inner.send(method, path, body)
-        if method not in VERBS or "dryRun=" in path:
+        options = body if body and method == "DELETE" else {}
+        if method not in VERBS or "dryRun=" in path or options.get("dryRun"):
             log.debug("%s: %s %s", SYNCING.get(), method, path)
             return response
 

@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 
 from kcm_lite.mini import Client, Controller, Informer, ignoring, log, new_config, run
+from kcm_lite.mini.client import RateLimitedClient
 from kcm_lite.mini.requestlog import logged
 from kcm_lite.notebook import workload
 
@@ -111,3 +112,23 @@ def test_a_write_that_returns_no_object_is_named_by_its_path(sandbox, lines):
 
     sync_once(sandbox, sync)
     assert lines["info"] == [f"Job shop/report: deleted {x}" for x in ("Node node-1", SECRETS)]
+
+
+def test_a_deletion_whose_options_ask_for_a_dry_run_is_not_for_info(sandbox, lines):
+    async def sync(controller, key):
+        await controller.client.send("DELETE", "/api/v1/nodes/node-1", {"dryRun": ["All"]})
+        await controller.client.get("Node", "node-1")
+
+    sync_once(sandbox, sync)
+    assert lines["info"] == []
+    assert "Job shop/report: DELETE /api/v1/nodes/node-1" in lines["debug"]
+
+
+def test_a_controller_keeps_the_attributes_of_the_managers_client(sandbox):
+    async def main(connection):
+        build = logged(lambda *parts: Controller(*parts, "Job", None))
+        client = build(RateLimitedClient(connection, 2, 3), defaultdict(Informer)).client
+        await client.wait_for_token()
+        return client.qps, client.tokens
+
+    assert sandbox.call(main) == (2, 2)
