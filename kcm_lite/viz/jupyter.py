@@ -77,4 +77,5 @@ def for_other_front_ends(content: dict[str, Any]) -> dict[str, Any]:
     if current_shell() is None or pio.renderers.default == "plotly_mimetype":
         return {}
     # A figure's own _repr_mimebundle_ would display 5 MB of plotly.js at each move of a control.
+    # No public call returns this without displaying it, so test_explorer.py notices a change.
     return dict(pio.renderers._build_mime_bundle(content, config=CONFIG))

@@ -7,6 +7,7 @@ from typing import Any
 import plotly.graph_objects as go
 import pytest
 
+from kcm_lite.viz import jupyter
 from kcm_lite.viz.explorer import MAX_POINTS, MIME, Control, Explorer
 from kcm_lite.viz.show import coloured
 
@@ -235,3 +236,16 @@ def test_the_plot_has_html_for_nbconvert_if_the_renderer_asks_for_it(monkeypatch
     explorer = Explorer(lambda n: go.Figure(go.Bar(y=[n])), {"n": [4321]})
     (output,) = explorer.widget.children[1].outputs
     assert ('"y":[4321]' in output["data"].get("text/html", "")) == (renderer == "notebook")
+
+
+def test_plotlys_private_call_still_takes_our_config_and_displays_nothing(monkeypatch, capsys):
+    monkeypatch.setattr("kcm_lite.viz.jupyter.current_shell", object)
+    monkeypatch.setattr("kcm_lite.viz.jupyter.CONFIG", {"locale": "ours"})
+    monkeypatch.setattr("plotly.io.renderers.default", "plotly_mimetype+notebook")
+    content = go.Figure(go.Bar(y=[1])).to_dict()
+    jupyter.for_other_front_ends(content)  # a renderer's first use loads plotly.js
+    capsys.readouterr()
+    bundle = jupyter.for_other_front_ends(content)
+    assert bundle["application/vnd.plotly.v1+json"]["config"]["locale"] == "ours"
+    assert '"locale": "ours"' in bundle["text/html"] and len(bundle["text/html"]) < 100_000
+    assert capsys.readouterr().out == ""
