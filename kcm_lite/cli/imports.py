@@ -10,7 +10,6 @@ from importlib import import_module
 from kcm_lite.notebook.grading import magics
 from kcm_lite.workbook.directives import EXPORT_HEADER
 
-_NEVER_RUNS = re.compile(r"\s*%%(markdown|html|latex|script +(false|true|echo))\b")
 _IMPORT_ERROR = re.compile(r"\b(ImportError|ModuleNotFoundError|Exception|BaseException)\b")
 _AVAILABILITY_TEST = re.compile(r"TYPE_CHECKING|version|find_spec|hasattr", re.IGNORECASE)
 
@@ -23,8 +22,6 @@ def exported_modules(sources: Iterable[str]) -> set[str]:
 
 def missing_imports(source: str, exported: Collection[str]) -> list[str]:
     """Return the dotted paths that a cell imports without a guard, and that do not exist."""
-    if _NEVER_RUNS.match(source):
-        return []
     missing = []
     for module, name in _imports(_parse(source)):
         path = f"{module}.{name}" if name else module
@@ -40,8 +37,12 @@ def missing_imports(source: str, exported: Collection[str]) -> list[str]:
 def _parse(source: str) -> ast.Module:
     """Parse a cell. Of a draft that is not valid Python, keep the lines that are."""
     with warnings.catch_warnings(action="ignore"):  # such as for an invalid escape sequence
-        with suppress(SyntaxError, ValueError, RecursionError, magics.Skipped):
-            return magics.parse(source, "cell")
+        with suppress(SyntaxError, ValueError, RecursionError):
+            try:
+                # The grader skips %%timeit, but the notebook runs its imports.
+                return magics.parse(source.replace("%%timeit", "%%time"), "cell")
+            except magics.Skipped:
+                return ast.Module([], [])
         body = []
         for line in source.splitlines():
             with suppress(SyntaxError, ValueError, RecursionError):
