@@ -237,41 +237,41 @@ class Healing:
     """The effect of a fault, compared with a baseline run without the fault.
 
     Attributes:
-        broke: The time of first occurrence, message and count of each fault effect.
+        effects: The time of first occurrence, message and count of each fault effect.
         missing: The largest shortfall of ready (or succeeded) pods relative to the baseline.
         missing_at: The time at which that shortfall began, in seconds.
         lost: The total shortfall, in pod-seconds.
-        whole: The time from which both the pods and the status stayed in the desired state, or None
-            if the workload did not converge.
-        whole_without: The value of ``whole`` for the baseline run.
+        converged_at: The time from which both the pods and the status stayed in the desired state,
+            or None if the workload did not converge.
+        baseline_converged_at: The same for the baseline run.
         writes: The number of writes by the controller manager, excluding Events.
         refused: The number of rejected writes.
-        more: The number of extra writes relative to the baseline, which may be negative.
-        broken: The number of violations of each invariant; see `kcm_lite.sim.checks.invariants`.
-        other: How the final state differs from the baseline.
+        extra_writes: The number of extra writes relative to the baseline, which may be negative.
+        violations: How often each invariant was violated; see `kcm_lite.sim.checks.invariants`.
+        differences: How the final state differs from the baseline.
     """
 
-    broke: tuple[tuple[float, str, int], ...]
+    effects: tuple[tuple[float, str, int], ...]
     missing: int
     missing_at: float
     lost: float
-    whole: float | None
-    whole_without: float | None
+    converged_at: float | None
+    baseline_converged_at: float | None
     writes: int
     refused: int
-    more: int
-    broken: Mapping[str, int]
-    other: tuple[str, ...]
+    extra_writes: int
+    violations: Mapping[str, int]
+    differences: tuple[str, ...]
 
     def __str__(self) -> str:
         return "\n".join(map(clipped, self._lines()))
 
     def _lines(self) -> Iterator[str]:
-        for t, text, count in self.broke[:SHOWN]:
+        for t, text, count in self.effects[:SHOWN]:
             yield f"fault   {stamp(t)}  {text}{f' (x{count})' if count > 1 else ''}"
-        if len(self.broke) > SHOWN:
-            yield f"        and {len(self.broke) - SHOWN} more"
-        if not self.broke:
+        if len(self.effects) > SHOWN:
+            yield f"        and {len(self.effects) - SHOWN} more"
+        if not self.effects:
             yield "fault   none"
         if self.missing:
             behind = f"{self.missing} fewer pods" if self.missing > 1 else "1 fewer pod"
@@ -279,17 +279,17 @@ class Healing:
             yield f"impact  {behind} than without the fault, at {stamp(self.missing_at)}; {cost}"
         else:
             yield "impact  never fewer pods than without the fault"
-        if self.whole is None:
+        if self.converged_at is None:
             yield "result  did not converge by the end of the run"
         else:
-            before = self.whole_without
+            before = self.baseline_converged_at
             than = "" if before is None else f"; without the fault at {stamp(before)}"
-            yield f"result  converged at {stamp(self.whole)}{than}"
-        yield f"end     {'; '.join(self.other) or 'same final state as without the fault'}"
-        rules = (f"{rule} (x{n})" if n > 1 else rule for rule, n in self.broken.items())
-        yield f"safety  {', '.join(rules) + ' violated' if self.broken else 'all invariants held'}"
+            yield f"result  converged at {stamp(self.converged_at)}{than}"
+        yield f"end     {'; '.join(self.differences) or 'same final state as without the fault'}"
+        rules = (f"{rule} (x{n})" if n > 1 else rule for rule, n in self.violations.items())
+        yield f"safety  {', '.join(rules) + ' violated' if self.violations else 'all invariants held'}"
         refused = f"; {self.refused} rejected" if self.refused else ""
-        yield f"writes  {self.writes}, {self.more:+d} relative to a run without the fault{refused}"
+        yield f"writes  {self.writes}, {self.extra_writes:+d} relative to a run without the fault{refused}"
 
 
 def healing(run: Run, calm: Run, subject: str) -> Healing:
@@ -312,17 +312,17 @@ def healing(run: Run, calm: Run, subject: str) -> Healing:
             texts.setdefault(note.text, []).append(note.t)
     writes = run.cluster.transport.writes
     return Healing(
-        broke=tuple((ts[0], text, len(ts)) for text, ts in texts.items()),
+        effects=tuple((ts[0], text, len(ts)) for text, ts in texts.items()),
         missing=missing,
         missing_at=float(behind.index[behind == missing][0]) if missing else 0.0,
         lost=round(_lost_pod_seconds(behind, run.scenario.until), 1),
-        whole=_recovered_at(faulty, subject),
-        whole_without=_recovered_at(baseline, subject),
+        converged_at=_recovered_at(faulty, subject),
+        baseline_converged_at=_recovered_at(baseline, subject),
         writes=writes,
         refused=sum(w.code >= 300 for w in run.cluster.trace.of(ApiWrite)),
-        more=writes - calm.cluster.transport.writes,
-        broken=Counter(v.rule for v in violations(run.cluster.trace)),
-        other=tuple(differences(end_state(calm.cluster), end_state(run.cluster))),
+        extra_writes=writes - calm.cluster.transport.writes,
+        violations=Counter(v.rule for v in violations(run.cluster.trace)),
+        differences=tuple(differences(end_state(calm.cluster), end_state(run.cluster))),
     )
 
 

@@ -11,6 +11,8 @@ For example, ``moves.json`` says that ``client._labels`` is now ``client.labelin
 The table's ``paths`` has packages, modules and definitions, and the longest match wins. Its
 ``strings`` is for paths without ``kcm_lite``, such as an argument of ``compare_edit``: in a cell
 that contains a key, a string can list paths that are relative to the key's value.
+Its ``fields`` has the attributes to rename throughout a notebook that names a module. No cell that
+runs on the site uses one.
 
 A draft need not be valid Python, so this module works on text. The site shows drafts before Python
 has loaded, so ``tools/kcm_book/web/work/moves.mjs`` applies the same table by the same rules.
@@ -27,6 +29,7 @@ from kcm_lite.workbook.directives import EXPORT_HEADER
 _TABLE = json.loads(Path(__file__).with_suffix(".json").read_bytes())
 PATHS: dict[str, str] = _TABLE["paths"]
 STRINGS: dict[str, str] = _TABLE["strings"]
+FIELDS: dict[str, dict[str, str]] = _TABLE["fields"]
 
 REMEDY = (
     "Save and close your notebooks, run this on their folder, and restart the kernel:\n"
@@ -38,6 +41,7 @@ _FROM_IMPORT = re.compile(
     r"\bfrom[ \t]+kcm_lite\.([\w.]+)[ \t]+import\b[ \t]*"
     r"(\((?:[\w\s,]|#[^\n]*\n)*\)|(?:[\w \t,]|\\\r?\n)*\w)"
 )
+_ATTRIBUTE = re.compile(r"(?<=[\w)\]]\.)\w+")
 _COMMENT = re.compile(r"#[^\r\n]*")
 _IMPORTED_NAME = re.compile(r"(\w+)(?:[\s\\]+as[\s\\]+(\w+))?")
 _FULL_PATH = re.compile(r"(?<![\w.])kcm_lite\.([\w.]+)")
@@ -66,12 +70,15 @@ def with_new_paths(source: str) -> str:
 
 def migrated(notebook: Json) -> Json:
     """Return a copy of a notebook in which only the text of outdated code cells differs."""
-    return notebook | {"cells": [_migrated_cell(cell) for cell in notebook["cells"]]}
+    text = str(notebook["cells"])
+    fields = {k: v for module in FIELDS if module in text for k, v in FIELDS[module].items()}
+    return notebook | {"cells": [_migrated_cell(cell, fields) for cell in notebook["cells"]]}
 
 
-def _migrated_cell(cell: Json) -> Json:
+def _migrated_cell(cell: Json, fields: dict[str, str]) -> Json:
     old = "".join(cell["source"]) if cell["cell_type"] == "code" else ""
-    if (new := with_new_paths(old)) == old:
+    new = _ATTRIBUTE.sub(lambda match: fields.get(match[0], match[0]), with_new_paths(old))
+    if new == old:
         return cell
     return cell | {"source": new if isinstance(cell["source"], str) else new.splitlines(True)}
 

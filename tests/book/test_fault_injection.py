@@ -34,14 +34,18 @@ def test_the_built_in_controller_survives_each_crash(chapter):
 
 def test_every_fault_heals_and_three_violate_an_invariant(chapter):
     reports = {fault: chapter["report"](fault) for fault in chapter["FAULTS"]}
-    assert all(report.whole is not None and not report.other for report in reports.values())
-    assert {fault: set(report.broken) for fault, report in reports.items() if report.broken} == {
+    assert all(
+        report.converged_at is not None and not report.differences for report in reports.values()
+    )
+    assert {
+        fault: set(report.violations) for fault, report in reports.items() if report.violations
+    } == {
         "stale list": {"enough"},
         "split brain": {"size"},
         "clock skew": {"floor"},
     }
     assert chapter["violated"]("clock skew") == "too few available"
-    assert reports["clock skew"].whole < reports["none"].whole
+    assert reports["clock skew"].converged_at < reports["none"].converged_at
     assert len({type(fault) for faults in chapter["FAULTS"].values() for fault in faults}) == 12
 
 

@@ -69,6 +69,14 @@ def notebook_of(*sources):
     return {"cells": [{"cell_type": "code", "source": source} for source in sources]}
 
 
+def test_fields_are_renamed_only_in_a_notebook_that_uses_their_module():
+    uses = "from kcm_lite.viz.faults import healing"
+    old = "print(f'{found.whole_without}', report(x).more, more, found.moreover, 'A. whole')"
+    new = old.replace("whole_without", "baseline_converged_at").replace(").more", ").extra_writes")
+    assert migrated(notebook_of(uses, old)) == notebook_of(uses, new)
+    assert migrated(notebook_of(old)) == notebook_of(old)
+
+
 def stored_cells(folder):
     paths = sorted(unpack(BEFORE_THE_MOVES, folder).rglob("*.ipynb"))
     return [cell.source for path in paths for cell in code_of(json.loads(path.read_bytes()))]

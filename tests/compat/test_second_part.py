@@ -35,6 +35,7 @@ NOTEBOOKS = chosen(
             for name in (ENDPOINTS, VOLUMES, "reference/all_52_controllers.ipynb")
         ),
         INFORMERS,
+        "0.17.0-91c55b3e/kubernetes/28_fault_injection.ipynb",
     ],
 )
 

@@ -134,8 +134,14 @@ def test_a_workload_that_was_not_there_is_named() -> None:
 
 def test_a_run_against_itself_has_lost_nothing() -> None:
     same = healing(CALM, CALM, WEB)
-    assert (same.broke, same.missing, same.lost, same.more, same.other) == ((), 0, 0, 0, ())
-    assert same.whole == same.whole_without is not None
+    assert (same.effects, same.missing, same.lost, same.extra_writes, same.differences) == (
+        (),
+        0,
+        0,
+        0,
+        (),
+    )
+    assert same.converged_at == same.baseline_converged_at is not None
     assert "fault   none" in str(same) and "never fewer" in str(same)
 
 
@@ -143,15 +149,15 @@ def test_what_was_lost_and_when_it_was_whole_again() -> None:
     actions = [{"at": 8, "do": "deletePod", "pick": "oldest", "gracePeriodSeconds": 0}]
     calm = hurt(actions=actions)
     found = healing(hurt(CrashManager(at=5, restart_after=7), actions=actions), calm, WEB)
-    assert found.broke == (
+    assert found.effects == (
         (5.0, "the manager crashes, a new one starts in 7 s", 1),
         (12.0, "the manager starts", 1),
     )
     assert found.missing == 1
     assert found.lost == pytest.approx(4, abs=0.2)  # from 10, when it is ready again, to 14
-    assert found.whole_without is not None and found.whole_without < 11
-    assert found.whole == pytest.approx(14.1, abs=0.2)
-    assert not found.other and not found.broken
+    assert found.baseline_converged_at is not None and found.baseline_converged_at < 11
+    assert found.converged_at == pytest.approx(14.1, abs=0.2)
+    assert not found.differences and not found.violations
 
 
 def test_what_does_not_heal_is_told() -> None:
@@ -160,8 +166,8 @@ def test_what_does_not_heal_is_told() -> None:
     found = healing(
         hurt(CrashManager(at=5, restart_after=None), **raw), hurt(**raw), "Deployment/web"
     )
-    assert found.whole is None and found.other  # all ready, of the old image
-    assert found.more < 0
+    assert found.converged_at is None and found.differences  # all ready, of the old image
+    assert found.extra_writes < 0
     assert "did not converge" in str(found)
     assert all(len(line) <= WIDTH for line in str(found).splitlines())
 
@@ -173,7 +179,7 @@ def test_a_broken_promise_is_named() -> None:
         StaleCache(after_write=3, versions=4, lasts=5),
     )
     found = healing(hurt(*faults, **raw), hurt(**raw), WEB)
-    assert found.broken.keys() >= {"size"}
+    assert found.violations.keys() >= {"size"}
     assert "safety  size" in str(found)
 
 
