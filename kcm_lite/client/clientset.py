@@ -231,17 +231,6 @@ class Client:
         """
         await self.call("delete", kind, namespace=namespace, name=name, options=options)
 
-    def with_agent(self, agent: str) -> Client:
-        """Return a client with the same settings, another user agent and its own token bucket."""
-        return Client(
-            self.transport,
-            self.clock,
-            agent=agent,
-            qps=self.qps,
-            burst=self.burst,
-            metrics=self.metrics,
-        )
-
 
 async def get_scale(client: Client, kind: type[Object], namespace: str, name: str) -> Scale:
     """Return the replica counts of a workload."""

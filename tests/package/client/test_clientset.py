@@ -259,8 +259,7 @@ def test_another_agent_has_another_bucket() -> None:
     clock = VirtualClock()
     server = FakeServer(clock)
     one = Client(server, clock, agent="one", qps=1, burst=2)
-    two = one.with_agent("two")
-    assert (two.agent, two.qps, two.burst, two.transport) == ("two", 1, 2, server)
+    two = Client(server, clock, agent="two", qps=1, burst=2)
     assert times_of(one, server, 3) == [0.0, 0.0, 1.0]
     assert times_of(two, server, 2)[3:] == [1.0, 1.0]
     assert [request.agent for _, request in server.requests] == ["one"] * 3 + ["two"] * 2
@@ -275,7 +274,7 @@ def test_requests_are_counted_with_their_codes() -> None:
 
     clock = VirtualClock()
     server = FakeServer(clock)
-    client = Client(server, clock, metrics=Count(Registry())).with_agent("x")
+    client = Client(server, clock, agent="x", metrics=Count(Registry()))
 
     async def main() -> None:
         await client.create(pod("a"))

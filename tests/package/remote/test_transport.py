@@ -330,7 +330,7 @@ def test_an_agent_with_an_account_gets_a_token_of_its_own_once() -> None:
     async def test(client: Client) -> None:
         await client.get(ConfigMap, "default", "a")
         await client.get(ConfigMap, "default", "b")
-        await client.with_agent("other").get(ConfigMap, "default", "c")
+        await Client(client.transport, client.clock, agent="other").get(ConfigMap, "default", "c")
 
     against(handler, test, {"tester": "job-controller"}, token="manager")
     assert seen == [

@@ -53,7 +53,13 @@ class Rig:
         client = Client(self.process.transport, clock)
         informers = SharedInformerFactory(client, clock)
         context = ControllerContext(
-            clock, None, client.with_agent, informers, TODAY, random.Random(0), settings or {}
+            clock,
+            None,
+            lambda agent: Client(client.transport, clock, agent=agent),
+            informers,
+            TODAY,
+            random.Random(0),
+            settings or {},
         )
         runs = [build(context) for name, build in CONTROLLERS.items() if "volume" in name]
         informers.start()
