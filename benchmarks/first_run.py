@@ -9,7 +9,6 @@ Chromium. See book/reference/performance.md for results.
 """
 
 import argparse
-import os
 import re
 import threading
 import time
@@ -149,10 +148,8 @@ def main() -> None:
         if arguments.baseline:
             with served(arguments.baseline) as baseline:
                 compare(browser, address, baseline, arguments.repeat)
-    lines += ["", f"Visits per figure: {arguments.repeat}. Load average: {os.getloadavg()[1]:.0f}."]
-    print(*lines[-2:], sep="\n")
     if arguments.update:
-        table = re.compile(rf"{re.escape(HEADER)}(\n\|.*)*\n\nVisits per figure.*")
+        table = re.compile(rf"{re.escape(HEADER)}(\n\|.*)*")
         text = table.sub("\n".join(lines), RESULTS.read_text(encoding="utf-8"))
         RESULTS.write_text(text, encoding="utf-8")
 

@@ -2,8 +2,8 @@
 
     python benchmarks/rules.py
 
-It needs a clone, from which it takes a release. The exit status is 1 if a student costs more than
-1.3 times as much as in 0.7.0, or ten students more than 11 times one.
+It needs a clone, from which it takes the last recorded release. The exit status is 1 if a student
+costs more than 1.3 times as much as there, or ten students more than 11 times one.
 
 See book/reference/performance.md for results.
 """
@@ -16,7 +16,7 @@ from pathlib import Path
 from statistics import mean
 
 ROOT = Path(__file__).parents[1]
-RELEASES = {"0.7.0": "c1e00257"}
+LAST_RELEASE, COMMIT = (ROOT / "releases/versions.txt").read_text("utf-8").split()[-2:]
 CHECK = """
 import time
 from kcm_lite.mini.manager import run
@@ -33,9 +33,9 @@ def check_seconds() -> float:
     return float(subprocess.check_output([sys.executable, "-c", CHECK], cwd=ROOT))
 
 
-def unpack(version: str, folder: Path) -> Path:
-    archive = subprocess.check_output(["git", "archive", RELEASES[version]], cwd=ROOT)
-    (checkout := folder / version).mkdir()
+def unpack_last_release(folder: Path) -> Path:
+    archive = subprocess.check_output(["git", "archive", COMMIT], cwd=ROOT)
+    (checkout := folder / LAST_RELEASE).mkdir()
     subprocess.run(["tar", "-x"], input=archive, cwd=checkout, check=True)
     return checkout
 
@@ -64,14 +64,14 @@ def main() -> int:
         print(f"check: {min(check_seconds() for _ in range(5)):.1f} s")
         for number in range(10):
             save_student(folder / f"class/{number}")
-        checkout = unpack("0.7.0", folder)
+        checkout = unpack_last_release(folder)
         save_student(folder / "student", checkout)
         runs = [
             (grading_seconds(folder / "student", checkout), grading_seconds(folder / "class/0"))
             for _ in range(3)
         ]
         before, now = map(min, zip(*runs, strict=True))
-        print(f"a student: {now:.1f} s, 0.7.0: {before:.1f} s, ratio: {now / before:.2f}")
+        print(f"a student: {now:.1f} s, {LAST_RELEASE}: {before:.1f} s, ratio: {now / before:.2f}")
         first = grading_seconds(folder / "class/0")
         ten = grading_seconds(folder / "class")
         one = mean([first, grading_seconds(folder / "class/0")])
