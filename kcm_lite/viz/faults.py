@@ -287,9 +287,11 @@ class Healing:
             yield f"result  converged at {stamp(self.converged_at)}{than}"
         yield f"end     {'; '.join(self.differences) or 'same final state as without the fault'}"
         rules = (f"{rule} (x{n})" if n > 1 else rule for rule, n in self.violations.items())
-        yield f"safety  {', '.join(rules) + ' violated' if self.violations else 'all invariants held'}"
+        safety = f"{', '.join(rules)} violated" if self.violations else "all invariants held"
+        yield f"safety  {safety}"
         refused = f"; {self.refused} rejected" if self.refused else ""
-        yield f"writes  {self.writes}, {self.extra_writes:+d} relative to a run without the fault{refused}"
+        extra = f"{self.extra_writes:+d} relative to a run without the fault"
+        yield f"writes  {self.writes}, {extra}{refused}"
 
 
 def healing(run: Run, calm: Run, subject: str) -> Healing:
