@@ -2,8 +2,8 @@
 """Log each write of a sync, but no bodies, which could be Secrets."""
 
 import re
+from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
-from typing import Any
 
 from . import log
 from .client import API_VERSIONS, Client, plural_of
@@ -26,21 +26,18 @@ def name_target(path: str, response: Object) -> str:
     return path
 
 
-class LoggingClient(Client):
-    """Logs the requests of another client."""
+class LoggedSend:
+    """Takes the place of a client's `send` method, and logs its requests."""
 
-    def __init__(self, inner: Client, shows_status: bool) -> None:
-        super().__init__(inner.connection)
-        self.inner = inner
-        self.shows_status = shows_status  # whether status writes are for `info` too
+    def __init__(self, send: Callable[..., Awaitable[Object]]) -> None:
+        self.send = send
+        self.shows_status = False  # whether status writes are for `info` too
 
-    def __getattr__(self, name: str) -> Any:
-        """Offer whatever else the other client has, such as its `qps`."""
-        return getattr(self.inner, name)
-
-    async def send(self, method: str, path: str, body: Object | None = None) -> Object:
+    async def __call__(
+        self, method: str, path: str, body: Object | None = None, **more: object
+    ) -> Object:
         """Send a request, and log it if it succeeds. The worker logs a failure."""
-        response = await self.inner.send(method, path, body)
+        response = await self.send(method, path, body, **more)
         options = body if body and method == "DELETE" else {}
         if method not in VERBS or "dryRun=" in path or options.get("dryRun"):
             log.debug("%s: %s %s", SYNCING.get(), method, path)
@@ -62,11 +59,12 @@ def logged(build: Builder, shows_status: bool = False) -> Builder:
     """Return a builder for the same controller, which logs its syncs and requests."""
 
     def build_logged(client: Client, informers: Informers) -> Controller:
-        if isinstance(client, LoggingClient):  # an outer `logged` already does that
-            client.shows_status |= shows_status
-            return build(client, informers)
+        send = vars(client).get("send")
+        if not isinstance(send, LoggedSend):  # two `logged` can get the same client
+            send = vars(client)["send"] = LoggedSend(client.send)
+        send.shows_status |= shows_status
 
-        controller = build(LoggingClient(client, shows_status), informers)
+        controller = build(client, informers)
         sync = controller.sync
 
         async def logged_sync(controller: Controller, key: str) -> None:
@@ -74,7 +72,8 @@ def logged(build: Builder, shows_status: bool = False) -> Builder:
             log.debug("Syncing %s", SYNCING.get())
             await sync(controller, key)
 
-        controller.sync = logged_sync
+        if getattr(sync, "__module__", "") != __name__:  # it is not logged yet
+            controller.sync = logged_sync
         return controller
 
     return build_logged

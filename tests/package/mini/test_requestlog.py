@@ -132,3 +132,24 @@ def test_a_controller_keeps_the_attributes_of_the_managers_client(sandbox):
         return client.qps, client.tokens
 
     assert sandbox.call(main) == (2, 2)
+
+
+def test_a_readers_changes_to_the_client_stay_in_effect(sandbox, lines):
+    class CautiousClient(RateLimitedClient):
+        async def delete(self, obj):
+            await self.update(obj)
+
+    async def sync(controller, key):
+        controller.client.qps = 1
+        await controller.client.delete(await controller.client.get("Node", "node-1"))
+
+    async def main(connection):
+        client = CautiousClient(connection, 20, 1)
+        build = logged(lambda *parts: Controller(*parts, "Job", sync))
+        for key in "first", "second":  # two controllers can share a client
+            controller = build(client, defaultdict(Informer))
+            await controller.sync(controller, key)
+
+    sandbox.call(main)
+    assert lines["info"] == [f"Job {key}: updated Node node-1" for key in ("first", "second")]
+    assert sandbox.now > 2
