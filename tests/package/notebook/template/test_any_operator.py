@@ -465,11 +465,12 @@ CORRECT = ["database", "preview", "labeler", "cache", "app"]
 
 @pytest.mark.parametrize("name", chosen(CORRECT, usual=["database", "preview", "cache"]))
 def test_a_correct_operator_of_another_kind_passes(folder, name):
+    lacks_cel = name == "database" and sys.version_info >= (3, 15)
     use_operator(folder, name)
     status, output = run_tests(
         folder, trials("edited or second or restart_changes", full="not no_crash")
     )
-    assert status == 0 and "skipped" not in output, output
+    assert status == 0 and ("skipped" in output) == lacks_cel, output
 
 
 def test_a_claim_grows_with_the_storage_class_that_the_failure_gives(folder):

@@ -294,7 +294,8 @@ def test_on_a_real_server_with_100_mb_of_other_config_maps(project, tmp_path):
             api.wait_for(website, lambda response: response.status == 404)
             assert peak_megabytes(process.pid) < 64 * 2**20 / 1e6
     log = (folder / "operator.log").read_text()
-    assert f"INFO PATCH {child}\n" in log and "DEBUG Syncing Website default/blog\n" in log
+    assert "INFO Website default/blog: patched ConfigMap default/blog\n" in log
+    assert "DEBUG Syncing Website default/blog\n" in log
     assert "forbidden" not in log and "Traceback" not in log
 
 
