@@ -140,6 +140,7 @@ def test_actions_and_assertions_accept_untyped_kinds():
         {"at": 3, "object": "Secret/a", "exists": True},
         {"object": "Secret/a", "exists": False},
         {"writes": {"resource": "secrets", "verb": "create", "code": 201}, "count": 2},
+        {"refused": {"action": "apply"}},
     ]
     done = run(objects=[WIDGETS, secret()], actions=actions, expect=expect)
     assert [refusal.reason for refusal in done.refused] == ["AlreadyExists", "Invalid"]
