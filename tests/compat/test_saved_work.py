@@ -9,6 +9,7 @@ from tests.support.released_work import SAVED_WORK
 from tests.support.saved_work import chapter, written
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", SAVED_WORK, ids=lambda path: f"{path.parent.name}/{path.stem}")
 def test_released_work_loads_in_jupyter(path, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

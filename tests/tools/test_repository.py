@@ -75,6 +75,7 @@ def test_the_scan_recognizes_installs_by_name(hint, bare):
     assert bool(BARE_NAME.search(hint)) is bare
 
 
+@pytest.mark.slow
 def test_nothing_installs_the_project_by_name():
     """The project is not on PyPI, so its name could resolve to someone else's package."""
     found = [

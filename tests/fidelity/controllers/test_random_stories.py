@@ -37,12 +37,14 @@ def replay(name, manager):
     return steps, RECORDED.runs[name], run, manager
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", RECORDED.stories)
 def test_the_full_manager_does_what_upstream_did(name):
     played = replay(name, OURS)
     assert judge(*played).ending == AGREES, explain(name, *played)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", RECORDED.stories)
 def test_the_small_manager_does_what_upstream_did_or_has_a_reason(name):
     played = replay(name, MINI)

@@ -29,6 +29,7 @@ def test_the_published_score_has_only_the_known_differences():
     assert different == KNOWN_DIFFERENCES
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", PODS)
 def test_a_pod_has_the_recorded_outcome(simulated, name):
     pod = RECORDED[name]

@@ -17,6 +17,7 @@ def test_the_report_has_every_story():
     assert REPORT["tolerance"] == TOLERANCE
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", STORIES)
 def test_a_story_takes_as_long_as_on_a_real_node(name):
     recorded = REPORT["stories"][name]

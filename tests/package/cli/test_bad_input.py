@@ -190,6 +190,7 @@ def test_a_value_cannot_start_a_line(new, options):
     assert "forged" in text and not re.search(r"^\s*::|[\u2028\u202e]", text, re.MULTILINE)
 
 
+@pytest.mark.slow
 def test_a_skipped_cel_rule_is_a_note():
     rule = "(" * 60 + "true" + ")" * 60
     schema = {"type": "object", "x-kubernetes-validations": [{"rule": rule}]}

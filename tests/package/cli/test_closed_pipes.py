@@ -19,6 +19,7 @@ def closed_pipe():
     os.close(writer)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("unbuffered", ["", "1"])
 @pytest.mark.parametrize(("more", "status"), [([], 0), (["absent.ipynb"], 2)])
 def test_every_notebook_is_migrated(tmp_path, closed_pipe, unbuffered, more, status):

@@ -125,6 +125,7 @@ def read_only(tmp_path):
     folder.chmod(0o755)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["simulate example:web --json", "check-notebooks . --csv"])
 def test_a_read_only_folder_is_rejected_before_the_run(command, read_only):
     done = run_unprivileged(*command.split(), read_only / "file")

@@ -212,6 +212,7 @@ def test_an_edit_to_the_claiming_rules_applies_when_ownership_does_not_change(ed
     assert len(cluster.objects(Pod)) > 1
 
 
+@pytest.mark.slow
 def test_a_memoized_result_does_not_outlive_an_edit(edit_live):
     def count():
         return len(placement.with_tolerations(spec).tolerations)

@@ -207,6 +207,7 @@ def test_addresses_are_read_as_go_reads_them(text: str, ip: str | None) -> None:
     assert (found and str(found)) == ip
 
 
+@pytest.mark.slow
 def test_services_with_a_selector_cost_nothing() -> None:
     cluster = Cluster()
     cluster.apply([service(), replica_set(3), SERVICE])

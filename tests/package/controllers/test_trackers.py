@@ -413,6 +413,7 @@ def test_trackers_do_not_change_the_trace_of_a_rare_case(case, version):
     assert traces[0] == traces[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "plain"),
     [
@@ -449,6 +450,7 @@ def pods_examined_by_job(completions):
     return sum(len(call.args[2]) for call in function.call_args_list)
 
 
+@pytest.mark.slow
 def test_a_job_does_not_examine_its_counted_pods_again():
     assert pods_examined_by_job(500) <= 12 * pods_examined_by_job(50)
 

@@ -96,6 +96,7 @@ def test_the_time_between_reminders_is_one_to_two_periods(managed: Managed) -> N
 # ---- building
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("broken", sorted(ALL_BUILDS))
 def test_a_build_error_starts_nothing_whichever_it_is(
     broken: str, bare_cluster: Cluster, managed: Managed, monkeypatch: pytest.MonkeyPatch

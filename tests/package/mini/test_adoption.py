@@ -56,6 +56,7 @@ def test_during_a_backoff(sandbox):
     assert counted(sandbox) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("code", "name"), [(0, "succeeded"), (1, "failed")])
 @pytest.mark.parametrize(
     "fault",

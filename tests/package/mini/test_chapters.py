@@ -8,6 +8,7 @@ from kcm_lite.notebook import check_manager
 from kcm_lite.notebook.rules.catalog import CHAPTERS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rule", [rule.name for group in CHAPTERS for rule in group.rules])
 def test_the_small_manager_keeps(rule):
     result = check_manager(run, new_config, rule=rule, show=False)

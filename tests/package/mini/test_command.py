@@ -228,6 +228,7 @@ def running(folder, *flags, package="my_manager"):
             process.kill()
 
 
+@pytest.mark.slow
 def test_a_copy_rolls_a_deployment_out_and_back(cluster, tmp_path):
     flags = f"--kubeconfig={cluster.folder / 'kubeconfig'}", "--leader-elect=false"
     with running(tmp_path, *flags) as (process, wait_for):
@@ -246,6 +247,7 @@ def test_a_copy_rolls_a_deployment_out_and_back(cluster, tmp_path):
         assert "Traceback" not in wait_for("")
 
 
+@pytest.mark.slow
 def test_a_renamed_copy_writes_under_its_own_name_and_is_not_its_own_rival(cluster, tmp_path):
     cluster("kubectl create namespace renamed")
     flags = f"--kubeconfig={cluster.folder / 'kubeconfig'}", "--leader-elect=false"
@@ -277,6 +279,7 @@ def test_it_stands_by_while_another_manager_holds_its_lease(cluster, tmp_path):
         assert "Caches" not in wait_for("")
 
 
+@pytest.mark.slow
 def test_sigterm_releases_the_lease_and_exits_with_status_0(cluster, tmp_path):
     flags = f"--kubeconfig={cluster.folder / 'kubeconfig'}", "--leader-elect-resource-name=mine"
     holder = HOLDER.replace("NAME", "mine")

@@ -161,6 +161,7 @@ def call(cluster, method, path, body=None, ca=None, **headers):
         return json.load(response)
 
 
+@pytest.mark.slow
 def test_long_request_lines_and_headers_are_accepted(cluster):
     long = "a" * 1_000_000
     assert call(cluster, "GET", f"nodes?unused={long}")["items"]

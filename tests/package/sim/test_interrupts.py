@@ -28,6 +28,7 @@ def interrupt(run, calls):
         sys.settrace(previous)
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("error::pytest.PytestUnraisableExceptionWarning")
 @pytest.mark.parametrize("calls", [5_000, 7_001, 9_002, 11_003])
 @pytest.mark.parametrize("manager", ["full", "small"])

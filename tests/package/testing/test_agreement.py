@@ -95,6 +95,7 @@ HEALTH = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("situation", HEALTH)
 def test_whether_a_workload_is_healthy(situation, caplog):
     manifest, actions, results = HEALTH[situation]
@@ -121,6 +122,7 @@ AVAILABILITY = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("situation", AVAILABILITY)
 def test_whether_a_workload_has_stayed_available(situation, caplog):
     manifest, actions, results = AVAILABILITY[situation]

@@ -14,6 +14,7 @@ pytestmark = pytest.mark.usefixtures("intended_notes")
 SHOP = Path(__file__).parents[3] / "examples" / "deployment.yaml"
 
 
+@pytest.mark.slow
 def test_pods_are_counted_while_the_block_runs() -> None:
     with served(SHOP, speed=10) as cluster, watch_pods(cluster.kubeconfig, "app=shop") as pods:
         pods.wait(ready=10)

@@ -431,6 +431,7 @@ RECORDS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("function", "call", "numbers"), CALLS, ids=[call[0].__qualname__ for call in CALLS]
 )

@@ -111,6 +111,7 @@ def test_the_old_versions_assumptions_do_not_hide_the_new_ones(capsys):
     assert "ConfigMap/e, Secret/typo exist" in " ".join(capsys.readouterr().out.split())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [[], ["--markdown", "-"]])
 def test_a_closed_pipe_does_not_hide_a_failure(options):
     files = save("old.yaml", [OLD]), "--apply", save("new.yaml", [BROKEN]), "--json", "out.json"

@@ -99,6 +99,7 @@ ON_DELETE = stateful_set(2, updateStrategy={"type": "OnDelete"})
 CRASHING = container(stateful_set(2), command=["false"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "stuck"),
     [

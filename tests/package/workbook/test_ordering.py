@@ -109,6 +109,7 @@ def imported(source):
     return {name: names[name] for name in names if name.isupper()}, names["f"](), names["g"]()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(5))
 def test_the_order_does_not_change_what_a_module_does_at_import(book_module, seed):
     rng = random.Random(seed)
@@ -117,6 +118,7 @@ def test_the_order_does_not_change_what_a_module_does_at_import(book_module, see
         assert imported(book_module(text).source()) == imported(text), text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(5))
 def test_an_edited_module_also_does_the_same_at_import(book_module, seed):
     rng = random.Random(seed)
@@ -166,6 +168,7 @@ def test_a_small_edit_changes_only_its_own_lines(old, new):
     assert after == before.replace(old, new) != before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", MANAGER)
 def test_a_helper_above_any_definition_moves_nothing_else(name):
     book = [cell for cell in read_cells() if cell.module == name]

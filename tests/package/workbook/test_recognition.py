@@ -122,6 +122,7 @@ def test_an_answered_copy_is_the_blank_and_two_are_named(path):
     assert BLANK in warning and f"cell {index + 1} or {index + 2}" in warning
 
 
+@pytest.mark.slow
 def test_the_package_the_download_and_both_graders_find_only_the_edits(path, capsys):
     several(path)
     assert load_package(path.parent).job.MINE
@@ -147,6 +148,7 @@ def test_an_unused_answer_stays_unused_after_a_formatter(path):
     assert "Written: 0 of" in authorship(load(Folder(path.parent)))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("tool", [nb_clean, old_format])
 def test_the_download_and_the_grade_name_an_overwritten_directive(path, capsys, tool):
     notebook = chapter(4)

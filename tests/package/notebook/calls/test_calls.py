@@ -191,6 +191,7 @@ def stories():
     return recorded
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", STORIES)
 def test_a_story_shows_its_chain_and_is_not_changed_by_recording(stories, name):
     before, action, chain = STORIES[name]
@@ -337,6 +338,7 @@ def test_a_call_has_the_lines_of_its_parts_and_closures_across_awaits(fails):
     assert {"else:", "queue.forget(key)"} <= set(dimmed if fails else ran)
 
 
+@pytest.mark.slow
 def test_a_child_has_the_line_that_led_to_it_even_from_another_task(stories):
     found = set()
     for _, calls in stories.values():
@@ -357,6 +359,7 @@ def test_a_child_has_the_line_that_led_to_it_even_from_another_task(stories):
     assert ("CreatePods", "errors = await _run_batch") in found
 
 
+@pytest.mark.slow
 def test_every_recorded_function_has_its_source(stories):
     sources = {text for _, calls in stories.values() for text in calls.data()["sources"]}
     assert [text for text in sources if "def " not in text] == []
@@ -484,6 +487,7 @@ def test_another_cluster_is_not_recorded_and_an_empty_tree_says_why():
     assert calls.rows == [] and "No calls were recorded" in str(calls)
 
 
+@pytest.mark.slow
 def test_a_function_that_was_not_called_is_reported():
     calls = record(running(RS), lambda c: c.scale("rs/web", 5), unfold="getPodsToDelete")
     assert calls.notes == ["The recording has no call of getPodsToDelete."]

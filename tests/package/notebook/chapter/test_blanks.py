@@ -32,6 +32,7 @@ def feedback(chapter, code, whole_book=False):
         return blanks.check_answer(BLANKS[chapter])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("chapter", BLANKS)
 def test_the_books_version_passes_and_an_answer_reaches_the_finished_package(chapter):
     code = f"import cmath\n\nMINE = cmath.pi\n\n\n{book_answer(chapter)}  # mine"
@@ -147,6 +148,7 @@ WRONG = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("chapter", "old", "new", "message"), WRONG)
 def test_a_wrong_answer_gets_its_diagnosis(chapter, old, new, message):
     code = book_answer(chapter)
@@ -293,6 +295,7 @@ def edited(cells, cell_id, old, new):
     return with_drafts(cells, {cell_id: cell.source[len(header(cell)) :].replace(old, new)})
 
 
+@pytest.mark.slow
 def test_the_download_warns_of_a_wrong_answer_and_of_the_edit_it_hides(
     tmp_path, monkeypatch, capsys
 ):

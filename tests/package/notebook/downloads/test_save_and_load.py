@@ -100,6 +100,7 @@ def test_a_rejected_file_changes_nothing(folder, tmp_path, message):
     assert contents(folder) == before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", [each.release for each in tried_editions()])
 def test_of_a_releases_notebooks_only_the_edited_one_replaces_ours(folder, tmp_path, release):
     old = released_notebooks(tmp_path / "old", release=release)

@@ -110,6 +110,7 @@ def hard_coded(succeeded, uncounted, finished, api):
     remove_all(api, finished)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("answer", "situation", "explanation"),
     [
@@ -130,6 +131,7 @@ def test_count_once_explains_a_mistake(answer, situation, explanation):
     assert situation in feedback.message and explanation in feedback.message
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("answer", "explanation"),
     [

@@ -526,6 +526,7 @@ def grade(copied_package, monkeypatch):
     return grade
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SOLUTIONS)
 def test_the_solution_passes(grade, name):
     feedback = grade(name, SOLUTIONS[name])

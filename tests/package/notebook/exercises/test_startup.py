@@ -42,6 +42,7 @@ def test_a_counter_that_polls_passes():
     assert feedback.passed and feedback.plot, feedback
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("answer", "explanation"),
     [
@@ -91,6 +92,7 @@ def test_any_short_polling_period_passes(period):
     assert feedback.passed and feedback.plot, feedback
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("answer", "explanation"),
     [

@@ -115,6 +115,7 @@ def test_shell_commands_and_unrelated_code_do_not_run(tmp_path, monkeypatch):
     assert feedback(notebook([*above, f"@{STARTER}"])).message == UNANSWERED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "above", ["cap = 600\ncap = !echo", "%run mine.py", "from mine import cap", "%%cython\ncap = 1"]
 )
@@ -123,6 +124,7 @@ def test_the_note_names_what_the_grader_could_not_run(above):
     assert message.startswith("the grader could not run") and "cell mine-0>" in message
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("change", ["append(int(lines[0]))", "sort(reverse=bool(lines))"])
 def test_a_value_whose_change_is_skipped_earns_no_credit(change):
     above = f"caps = [5, 600]\nlines = !echo 5\ncaps.{change}"

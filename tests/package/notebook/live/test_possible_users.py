@@ -4,6 +4,8 @@ import ast
 import random
 from importlib import import_module
 
+import pytest
+
 from kcm_lite.notebook.live.modules import Change, LoadedPackage, refers_to
 from tests.support.tools import ROOT
 from tests.support.trials import trials
@@ -17,6 +19,7 @@ def depends_on(module, statement, change):
     return refers_to(module, uses.read | uses.called | uses.deferred, change)
 
 
+@pytest.mark.slow
 def test_no_statement_that_depends_on_a_name_is_skipped():
     modules = [
         import_module(".".join(path.relative_to(ROOT).with_suffix("").parts))

@@ -70,6 +70,7 @@ def test_a_renamed_function_costs_only_its_own_alias(evaluate):
     assert evaluate(cells, f"({missing}, package.run.__name__)") == "(['update_status'], 'run')"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("module", "code", "expression"),
     [

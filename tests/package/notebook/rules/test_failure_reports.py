@@ -43,6 +43,7 @@ def test_a_failure_has_the_values_the_time_the_writes_a_plot_and_the_sandbox(cap
     assert result.sandbox.clock.is_closed()
 
 
+@pytest.mark.slow
 def test_further_failures_are_only_listed_and_point_to_their_common_function(capsys):
     check(edited("return min(delay, BACKOFF_CAP)", "return 0"), chapter=4)
     output = in_one_line(capsys.readouterr().out)
@@ -50,6 +51,7 @@ def test_further_failures_are_only_listed_and_point_to_their_common_function(cap
     assert "failures involve job_backoff" in output
 
 
+@pytest.mark.slow
 def test_the_common_function_is_one_that_the_reader_has_edited(capsys):
     check(edited(NO_MINIMUM[0], NO_MINIMUM[0] + "1 + "), chapter=5)
     assert "failures involve limits, so start there" in in_one_line(capsys.readouterr().out)
@@ -63,6 +65,7 @@ def low_limits(monkeypatch):
     check_manager(run, new_config, rule=FIRST, show=False)  # an import must not look like a loop
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "diagnosis", "line"),
     [
@@ -114,6 +117,7 @@ def test_a_manager_that_cannot_run_gets_its_own_line(low_limits, capfd, old, new
     assert not callable(signal.getsignal(signal.SIGVTALRM))
 
 
+@pytest.mark.slow
 def test_a_check_gives_up_after_three_endless_loops(low_limits, capsys):
     result = check(edited("    batch = 1\n", "    batch = 0\n"))
     assert len(result.failures) == 3 and not result.passed

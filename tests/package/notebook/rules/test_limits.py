@@ -61,6 +61,7 @@ def test_checks_in_threads_hide_only_what_their_managers_print(capsys):
     assert capsys.readouterr() == ("visible\n" * 4, "")
 
 
+@pytest.mark.slow
 def test_a_busy_loop_is_found_under_a_profiler(monkeypatch):
     async def busy(connection, config):
         while True:

@@ -125,6 +125,7 @@ def contents(folder):
     return {path: path.is_file() and path.read_bytes() for path in folder.rglob("*")}
 
 
+@pytest.mark.slow
 def test_the_books_commands_change_nothing_if_the_project_exists(project, tmp_path):
     (project() / "my_manager/job.py").write_text("# Mine")
     text = "\n".join(cell.source for cell in read("7_run_your_manager").cells)
@@ -219,6 +220,7 @@ def test_a_broken_manifest_is_rejected(project, added, message):
         project({"website-crd": added})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "added", ["from .manifests import CRD", "def crd():\n    from . import manifests"]
 )

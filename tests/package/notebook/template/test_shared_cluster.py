@@ -259,6 +259,7 @@ def test_a_fight_with_an_autoscaler_slows_down_and_names_it(cluster):
         cluster.eventually(lambda: cluster.replicas() == 2)  # the repair is only delayed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cluster", ["sandbox"], indirect=True)
 def test_a_long_fight_costs_about_one_repair_a_minute(cluster):
     with cluster.operator():

@@ -415,6 +415,7 @@ def random_reasons(rng):
         yield from [rng.choice(names)] * rng.choice(lengths)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(trials(12, full=200)))
 def test_random_errors_keep_the_backoff_and_a_later_reason_is_still_prompt(reader, sandbox, seed):
     rng = random.Random(seed)

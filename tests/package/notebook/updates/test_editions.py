@@ -202,6 +202,7 @@ def test_a_name_that_is_new_on_both_sides_is_an_obstacle():
     assert with_other_calls("own", "here.", "\n" + function("stride")), "both have the same code"
 
 
+@pytest.mark.slow
 def test_an_edit_follows_its_line_into_a_new_helper(tmp_path, download):
     released_notebooks(tmp_path, "2_options_to_config.ipynb", release="7955c761")
     change(tmp_path, '"--kube-api-qps", 20.0', '"--kube-api-qps", 50.0')
@@ -209,6 +210,7 @@ def test_an_edit_follows_its_line_into_a_new_helper(tmp_path, download):
     assert "Warning" not in download()[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("feature", ["events", "proportional"])
 def test_an_answer_that_the_book_no_longer_calls_keeps_its_edition(tmp_path, download, feature):
     path = released_notebooks(tmp_path, f"{NOTEBOOKS[6]}.ipynb", release="7955c761")
@@ -350,6 +352,7 @@ def test_edits_beside_the_fix_for_adopted_pods_merge_with_it(tmp_path, download)
     assert "update(prepare(" in source and "lambda pod: set_tracked" in source
 
 
+@pytest.mark.slow
 def test_an_edit_in_each_cell_merges_with_the_log_the_advice_and_the_takeover(tmp_path, download):
     released_notebooks(tmp_path, release="91c55b3e")
     edits = {
@@ -399,6 +402,7 @@ def test_a_conflict_keeps_the_readers_cell_with_a_warning(tmp_path, download):
     assert b"def pod_settings" in files["my_manager/connection.py"]
 
 
+@pytest.mark.slow
 def test_if_a_merge_fails_the_download_is_the_readers_edition_and_new_chapters_stop(
     tmp_path, download
 ):
@@ -424,6 +428,7 @@ def test_an_old_notebook_runs_even_if_newer_edits_do_not_fit(tmp_path):
     assert "runs without your edits to other editions" in warning
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", ["937e4b2", "ad94f52"])
 def test_an_edit_to_the_old_ensure_gives_that_project_with_its_warning(tmp_path, download, release):
     released_notebooks(tmp_path, release=release)
@@ -450,6 +455,7 @@ DELETE_AT_ZERO = f"""\
         await delete_if_ours(controller.client, actual)"""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "problem"),
     [
@@ -476,6 +482,7 @@ def test_an_operator_that_a_merge_makes_worse_keeps_its_edition(
     assert new in files["my_manager/website.py"].decode()
 
 
+@pytest.mark.slow
 def test_an_edit_that_moves_to_another_toolkit_has_a_warning_and_a_way_back(tmp_path, download):
     released_notebooks(tmp_path, release="762398e2")
     with pytest.raises(Obstacle, match="Remove own_edition"):
@@ -502,6 +509,7 @@ def run_command(files, folder, *arguments):
     return result.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", evenly_spaced(RELEASES[1:], usual=2))
 @pytest.mark.parametrize("own_edition", [False, True])
 def test_no_download_can_take_the_clusters_lease(tmp_path, download, release, own_edition):
@@ -517,6 +525,7 @@ def test_no_download_can_take_the_clusters_lease(tmp_path, download, release, ow
     assert "cannot use the kubeconfig" in run("my_manager.operator")
 
 
+@pytest.mark.slow
 def test_a_wheel_that_falls_back_to_its_edition_cannot_take_the_clusters_lease(tmp_path, download):
     released_notebooks(tmp_path, release="ad94f52")
     change(tmp_path, '"--kubeconfig is required;', '"My flag --kubeconfig is required;')
@@ -526,6 +535,7 @@ def test_a_wheel_that_falls_back_to_its_edition_cannot_take_the_clusters_lease(t
     assert "at the front" in run_command(files, tmp_path / "wheel", "my_manager")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_own_lease", [False, True])
 def test_the_first_edition_cannot_take_the_clusters_lease(tmp_path, download, has_own_lease):
     released_notebooks(tmp_path, release=RELEASES[0])

@@ -219,6 +219,7 @@ def test_strict_mode_calls_each_webhook_once_and_rejects_only_what_it_skips(hook
     assert (unevaluated.status, "match condition" in unevaluated.text) == (500, True)
 
 
+@pytest.mark.slow
 def test_a_webhook_that_the_namespace_controller_skips_is_reported():
     with pytest.warns(UserWarning, match="did not call the webhook"), served() as cluster:
         api = Client(cluster.kubeconfig)

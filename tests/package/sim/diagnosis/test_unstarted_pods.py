@@ -51,6 +51,7 @@ CAUSES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cause", CAUSES)
 def test_a_missed_deadline_has_its_cause(cause):
     manifests = [SECRET, CAUSES[cause]]

@@ -200,6 +200,7 @@ def test_exits_are_checked() -> None:
     assert "exits.b" in text and "exits.c" in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "phase"), [("load", "Succeeded"), ("proxy", "Running")])
 def test_a_container_that_looks_like_a_sidecar_keeps_running(name, phase):
     containers = [{"name": each, "image": "app:1"} for each in ("app", name)]

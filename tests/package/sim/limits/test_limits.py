@@ -377,6 +377,7 @@ def test_a_dictionary_can_have_300_levels_and_no_more():
         cluster.apply(custom(nested(60, copies=2)))
 
 
+@pytest.mark.slow
 def test_a_request_has_the_same_limit_on_nesting(sandbox):
     def send(levels):
         body = config_map() | {"unknown": nested(levels - 1)}
@@ -424,6 +425,7 @@ def test_time_advances_by_ten_years_and_no_more(seconds):
     cluster.run_until("7300d")
 
 
+@pytest.mark.slow
 def test_pods_run_when_a_float_cannot_hold_the_time_in_nanoseconds():
     cluster = Cluster(job_duration=1)
     cluster.apply(cron_job(schedule="@monthly"))

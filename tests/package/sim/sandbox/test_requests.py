@@ -187,6 +187,7 @@ def test_a_stale_replica_can_answer_a_list(sandbox):
     assert pages[0]["items"] == []
 
 
+@pytest.mark.slow
 def test_a_bodys_memory_grows_with_its_size_and_not_with_its_depth(sandbox):
     sandbox.apply(crd("test", {"x-kubernetes-preserve-unknown-fields": True}))
     sandbox.run_for(1)
@@ -237,6 +238,7 @@ def test_a_repeated_pod_creation_follows_its_own_body_and_options(sandbox):
     assert len({pod["metadata"]["name"] for pod in created}) == sandbox.created("pods") == 3
 
 
+@pytest.mark.slow
 def test_a_sandbox_that_is_closed_during_a_request_is_freed():
     async def main(connection):
         await connection.request("GET", MAPS)

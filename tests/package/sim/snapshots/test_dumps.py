@@ -225,6 +225,7 @@ def test_a_suspended_job_has_not_started(load):
 # ---- whether apply resumes
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("manager", ["full", "small"])
 @pytest.mark.parametrize("form", ["file", "dictionaries"])
 @pytest.mark.parametrize("kinds", [["Job"], ["Job", "Pod"]])
@@ -340,6 +341,7 @@ def requiring(*terms):
     return {"nodeAffinity": rule}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "affinities",
     [
@@ -547,6 +549,7 @@ def test_an_option_says_that_its_job_has_finished(option):
     assert again.verdict("Job/report")["pods"] == 1 and "had finished" not in again.out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "manifest",
     [
@@ -654,6 +657,7 @@ def test_an_unschedulable_pod_fails_the_check(manifest, kinds):
     assert report.code == 1 and ("Insufficient cpu" in report.err or not kinds)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "code"),
     [
@@ -717,6 +721,7 @@ def crowded_rollout(seconds, *, max_unavailable=1, **needs):
     return json.loads(json.dumps(items).replace('"node-', '"real-'))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("needs", [{}, {"cpu": "3"}], ids=["anti-affinity", "cpu"])
 @pytest.mark.parametrize("seconds", [0.5, 1.5, 6], ids=["terminating", "gone", "starting"])
 def test_a_rollout_that_waits_for_a_node_is_no_finding(needs, seconds):
@@ -785,6 +790,7 @@ def test_a_pod_that_the_scheduler_is_going_to_retry_is_no_finding():
     assert report.code == CANNOT_TELL and "may only have been waiting" in differences(report)[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seconds", [0.5, 6], ids=["terminating", "starting"])
 @pytest.mark.parametrize(
     "reason",
@@ -810,6 +816,7 @@ def test_an_edited_object_passes_without_its_status():
     assert stuck(items).code == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("replicas", [2, 30])
 def test_a_healthy_deployment_is_never_unavailable(load, replicas):
     cluster = load(dump_of(web(replicas), 20))

@@ -202,6 +202,7 @@ def one_pod_per_node(rng):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(trials(8, full=500)))
 def test_a_rollout_that_waits_for_a_node_does_not_fail(seed, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

@@ -72,6 +72,7 @@ NO_ACTIVE_PODS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("situation", "twin", "functions"),
     [

@@ -75,6 +75,7 @@ def expect_an_account(cluster):
 # ---- a late restart
 
 
+@pytest.mark.slow
 def test_a_finalizer_that_is_added_after_the_account():
     text = report(accounts(finalizer_first=False), [CREATE, delete], **OUTSIDE)
     assert text.startswith("1 of ") and text.endswith(
@@ -86,6 +87,7 @@ def test_a_finalizer_that_is_added_after_the_account():
     assert "\nFailed calls to outside services: " in summary and "Skipped" not in summary
 
 
+@pytest.mark.slow
 def test_the_deletion_can_follow_other_steps_and_checks():
     steps = [CREATE, expect_an_account, change, expect_an_account, delete]
     options = {"replay": "late-restart:1:3,late-restart:1:5", **OUTSIDE}
@@ -138,6 +140,7 @@ def test_a_leak_of_an_operator_that_also_has_a_schedule():
 # ---- a failed call
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "handler", [lambda: None, lambda: log.exception("No cleanup")], ids=["silent", "logged"]
 )
@@ -260,6 +263,7 @@ WAITS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "wait",
     [pytest.param(name, marks=[] if name == "gather" else pytest.mark.slow) for name in WAITS],

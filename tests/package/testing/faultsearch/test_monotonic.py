@@ -202,6 +202,7 @@ def test_a_later_step_that_needs_an_omitted_one_is_omitted_too():
     assert f"(without steps 2, 4), after step 3:\n  {LEAK}" in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("others", [[], [check_and_add_a_config_map, wait]])
 def test_a_stale_cache_keeps_a_step_that_its_last_step_needs(others):
     def delete_both(cluster):

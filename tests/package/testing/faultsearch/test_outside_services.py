@@ -122,6 +122,7 @@ def test_fakes_that_refer_to_each_other():
     assert "cloud.volumes/vol-* is missing" in text
 
 
+@pytest.mark.slow
 def test_a_key_that_is_the_value_of_a_secret_is_hidden():
     class Tokens:
         def __init__(self):

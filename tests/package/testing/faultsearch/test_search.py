@@ -90,6 +90,7 @@ async def marks_last(loop, service):
         await update(loop, service, annotations={"done": "yes"})
 
 
+@pytest.mark.slow
 def test_a_missing_object():
     text = report(marks_first)
     assert text == (

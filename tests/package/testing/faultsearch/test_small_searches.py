@@ -11,6 +11,7 @@ from tests.support.widget_search import CREATE, KEY, change, create, delete, rep
 pytestmark = pytest.mark.filterwarnings("ignore:kcm-lite. only")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["down:2", "drop:widgets", "expire:widgets:2", "stale:widgets:2"])
 def test_an_operator_that_misses_an_event(fault):
     async def sync(controller, widget):
@@ -59,6 +60,7 @@ def test_the_run_without_faults_can_be_the_wrong_one():
     assert "Either one can be wrong" in text and "expected" not in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "copy", [str.strip, quote, lambda p: quote_plus(p.strip()), lambda p: quote(p, "$").lower()]
 )

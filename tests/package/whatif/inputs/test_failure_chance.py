@@ -20,6 +20,7 @@ def attempts(verdict):
     return verdict["pods"] + verdict.get("restarts", 0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("policy", ["Never", "OnFailure"])
 def test_a_job_can_need_any_number_of_attempts(policy):
     runs = [outcome(policy, "--fail", "50%", "--seed", str(seed)) for seed in range(24)]
@@ -28,6 +29,7 @@ def test_a_job_can_need_any_number_of_attempts(policy):
     assert runs[3] == outcome(policy, "--fail", "50%", "--seed", "3")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("policy", ["Never", "OnFailure"])
 def test_certain_results_stay_certain(policy):
     assert attempts(outcome(policy, "--fail", "0%")) == 1
@@ -37,6 +39,7 @@ def test_certain_results_stay_certain(policy):
         assert verdict["state"] == "Failed"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("policy", ["Never", "OnFailure"])
 def test_a_quarter_of_the_jobs_need_three_attempts(policy):
     flaky = {"match": {"chance": "50%"}, "exit": {"after": 1, "code": 1}}

@@ -18,6 +18,7 @@ def needing(cpu, workload):
     return container(workload, resources={"requests": {"cpu": cpu}})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "code"),
     [

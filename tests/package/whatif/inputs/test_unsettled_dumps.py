@@ -35,6 +35,7 @@ def undecided(report):
     return [entry["subject"] for entry in report.data["undecided"]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["Deployment", "ReplicaSet", "StatefulSet", "DaemonSet"])
 @pytest.mark.parametrize("checks", ["stuck", "any"])
 def test_an_unfinished_rollout_is_undecided(kind, checks):
@@ -67,6 +68,7 @@ def test_a_paused_rollout_passes():
     assert simulate(dump, *STUCK).code == 0
 
 
+@pytest.mark.slow
 def test_only_the_plain_check_of_a_dump_is_undecided():
     dump = starting(WEB)
     assert simulate(dump).code == 0

@@ -76,6 +76,7 @@ def real_code(shell, *options, script):
     return done.returncode
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("shell", "start"),
     [("bash", each) for each in PORTABLE + BASH_ONLY] + [("dash", each) for each in PORTABLE],
