@@ -919,6 +919,7 @@ class TestLife:
         assert len(clock._tasks) < 3000
         assert all(task in clock._tasks for task in waiting)
 
+    @pytest.mark.slow
     def test_cancelled_timers_are_let_go(self, clock: VirtualClock) -> None:
         async def main() -> None:
             for _ in range(20_000):

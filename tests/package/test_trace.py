@@ -24,6 +24,7 @@ def scan(trace, kind, equal):
     return [r for r in records if all(getattr(r, name) == value for name, value in equal.items())]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "equal"), QUERIES)
 def test_a_query_follows_a_trace_that_grows_and_shrinks(kind, equal):
     with Cluster() as cluster:

@@ -21,6 +21,7 @@ def outcomes():
     return asyncio.run(replay(GROUPS))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("group", "index"), EXCHANGES)
 def test_requests_are_answered_as_a_real_server_does(outcomes, group, index):
     outcome = outcomes[group][index]

@@ -48,6 +48,7 @@ class TestPodsThatCompeteForTheirNode:
         pinned = pod_spec(container(workload, **fields), nodeName="node-1", hostNetwork=True)
         return simulate([pinned], "--node-memory", "4Gi", *options)
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("workload", [deployment(2), stateful_set(2)])
     def test_the_run_ends_with_the_cause(self, workload, fields, reason):
         report = self.simulate(workload, fields)

@@ -169,6 +169,7 @@ def test_a_module_that_a_notebook_exports_exists(tmp_path):
     assert main(["migrate-notebooks", str(tmp_path)]) == 0
 
 
+@pytest.mark.slow
 def test_an_unreadable_subfolder_is_named_unless_it_is_a_hidden_or_system_folder(tmp_path):
     path = write(tmp_path / "a.ipynb")
     for name in "locked", ".hidden", "lost+found":

@@ -98,6 +98,7 @@ def test_places_that_are_one(
     assert say(capsys, tmp_path, spec, "--node-label", f"{key}=a,b,c") == []
 
 
+@pytest.mark.slow
 def test_a_node_that_only_the_manifest_knows(
     capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:

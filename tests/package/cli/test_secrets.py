@@ -94,6 +94,7 @@ VALID = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", VALID)
 def test_valid_input(run, name):
     assert run(VALID[name])[0] == 0
@@ -132,6 +133,7 @@ INVALID = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("body", INVALID)
 def test_errors(run, body):
     text = HEAD + body
@@ -174,6 +176,7 @@ PATCHES = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fields", PATCHES)
 def test_patches(run, fields):
     fields = {"kind": "Secret", "name": "db", "at": 1} | fields

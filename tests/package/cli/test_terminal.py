@@ -73,6 +73,7 @@ def test_colours_are_for_terminals_that_want_them(
     assert any("\x1b" in line for line in lines) == coloured
 
 
+@pytest.mark.slow
 def test_of_a_crowd_only_those_are_named_that_need_somebody(show: Show) -> None:
     crowd = [replica_set(1, f"good-{i}") for i in range(14)]
     bad = replica_set(1, "bad")

@@ -40,6 +40,7 @@ def test_the_template_has_a_null_timestamp_before_1_34(workload, release, has_nu
     assert (("creationTimestamp", None) in metadata.items()) == has_null
 
 
+@pytest.mark.slow
 @WORKLOADS
 @pytest.mark.parametrize("release", ["1.33", "1.34"])
 @pytest.mark.parametrize("has_null", [True, False])

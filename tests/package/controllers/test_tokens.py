@@ -408,6 +408,7 @@ def test_a_bad_key_ends_the_start(
     assert str(caught.value) == f"error reading private key file {tmp_path}/key: {message}"
 
 
+@pytest.mark.slow
 def test_without_the_library_the_error_says_what_to_install(key_file: Path) -> None:
     words = ["controller-manager", "--secure-port=0", "--cluster=example:web", f"{FLAG}={key_file}"]
     program = "import sys; sys.modules['cryptography'] = None; from kcm_lite.cli import main; "

@@ -592,6 +592,7 @@ def diagnoses(cluster, ref):
         return str(error.value), str(cluster.explain(ref)), plot(cluster, ref).layout.meta["alt"]
 
 
+@pytest.mark.slow
 @both
 @pytest.mark.parametrize(
     ("given", "is_assumed"),

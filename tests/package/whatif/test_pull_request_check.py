@@ -36,6 +36,7 @@ def check(old, new, *options):
     return upgrade(old, new, "--fail-on", "regression", *options)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("row", ROWS, ids=lambda row: Path(row[3].split()[1]).stem)
 def test_a_recorded_verdict(row, monkeypatch, capsys):
     code, required, forbidden, arguments = row

@@ -49,6 +49,7 @@ def path(tmp_path, monkeypatch):
     return written(tmp_path / "notebooks/4_job.ipynb", answered())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("tool", TOOLS)
 def test_a_tool_changes_no_cell(path, tool):
     def meaning(cells):
@@ -82,6 +83,7 @@ def test_a_release_is_recognized_without_ids_tags_and_stamp(tmp_path, edition):
     assert edition in reading.candidates
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(trials(27, full=500)))
 def test_random_changes_lose_no_text_and_misplace_no_answer(seed):
     rng = random.Random(seed)

@@ -152,6 +152,7 @@ def test_texts_that_look_like_something_else_are_quoted() -> None:
     assert plain == []
 
 
+@pytest.mark.slow
 def test_whatever_is_typed_is_read_or_refused_with_its_place() -> None:
     rng = random.Random(0)
     sample = (

@@ -61,6 +61,7 @@ def test_serve_warns_the_client_of_skipped_patterns(without_re2):
 
 
 # The expected results are those of Go 1.26's regexp.Compile and FindAllString.
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("pattern", "value", "found"),
     [

@@ -515,6 +515,7 @@ def apply_step(plant: Plant, what: str, n: int) -> None:
         c.server.delete(Pod, "default", living[n % len(living)].metadata.name, grace)
 
 
+@pytest.mark.slow
 def test_a_crash_between_the_status_and_the_finalizer_counts_nobody_twice() -> None:
     """The two halves of counting, torn apart at every single request."""
     for cut_after in range(1, 16):

@@ -220,6 +220,7 @@ def test_every_summary_belongs_to_a_function_that_a_tree_can_show():
     assert {*summaries.CONDITIONS, *summaries.ARGUMENTS, *summaries.RESULTS} - names == set()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["StatefulSet", "DaemonSet"])
 def test_a_tracker_resumes_after_the_recording(kind):
     def run(recording):
@@ -561,6 +562,7 @@ def test_a_sandbox_and_a_nested_block_are_rejected():
     assert not edits.FAST_PATHS_BYPASSED
 
 
+@pytest.mark.slow
 def test_no_handler_sends_a_request_in_a_rolling_update():
     with Cluster(controllers=["deployment", "replicaset"]) as cluster:
         cluster.apply(workload("Deployment", "web", replicas=10))

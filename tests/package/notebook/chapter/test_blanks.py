@@ -177,6 +177,7 @@ def test_an_exception_has_its_case_and_a_traceback_that_starts_in_the_answer():
     assert "cell your-sync" in result.traceback.splitlines()[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("blank", "name"), [("sync_children", "ensure"), ("sync_website", "with_finalizer")]
 )
@@ -243,6 +244,7 @@ async def sync_website(controller, key):
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("chapter", UNUSUAL)
 def test_an_unusual_answer_passes(chapter):
     assert (result := feedback(chapter, UNUSUAL[chapter])).passed, result.message

@@ -17,6 +17,7 @@ def test_backoff_accepts_a_lookup_table():
     assert "10, 20, 40, 80, 160, 320, 600, 600 s" in feedback.message
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("answer", "explanation"),
     [
@@ -54,6 +55,7 @@ def counts_in_the_next_sync(succeeded, uncounted, finished, api):
     remove_all(api, finished | uncounted)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("answer", [one_write_per_sync, counts_in_the_next_sync])
 def test_count_once_accepts_other_protocols(answer):
     feedback = evaluate("job.count_once", answer)

@@ -595,6 +595,7 @@ def test_the_shipped_package_is_used_only_if_the_reader_has_none(name, monkeypat
     assert "does not define" in evaluate(f"mini.{name}", namespace["answer"]).message
 
 
+@pytest.mark.slow
 def test_the_checkers_need_no_library_that_a_browser_lacks():
     code = (
         "import sys, kcm_lite.notebook.exercises.mini\n"

@@ -108,6 +108,7 @@ def rejects(is_wrong, message):
     return answer
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("answer", "explanation"),
     [

@@ -325,6 +325,7 @@ def test_a_notebook_past_the_limit_is_not_read(tmp_path, monkeypatch, name, is_z
         transfer.read_work(rows[0].path)
 
 
+@pytest.mark.slow
 def test_the_command_refuses_a_notebook_of_500_mb_in_a_folder(tmp_path, capsys):
     with (tmp_path / "4_job.ipynb").open("wb") as file:
         file.truncate(500 * 10**6)

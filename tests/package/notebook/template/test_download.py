@@ -206,6 +206,7 @@ def test_only_manifests_become_files(project):
     assert files == ["1-crd", "2-rbac", "3-deployment", "monitor"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("added", "message"),
     [

@@ -89,6 +89,7 @@ def test_an_edit_is_undone_unless_it_only_adds_a_field(reader, sandbox, edit, on
     assert is_undone == (exact or not only_adds)
 
 
+@pytest.mark.slow
 def test_someone_elses_deployment_is_left_alone_and_the_website_is_not_ready(reader, sandbox):
     sandbox.ensure_namespace("my-operator")
     sandbox.apply(reader.CRD)

@@ -297,6 +297,7 @@ def test_current_notebooks_need_no_released_edition(monkeypatch):
     assert opened(FOLDER, 9)[0].cells == read_cells()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", evenly_spaced(RELEASES, usual=2))
 def test_unedited_notebooks_run_on_their_edition_and_download_the_current_one(tmp_path, release):
     folder = Folder(released_notebooks(tmp_path, release=release))
@@ -307,6 +308,7 @@ def test_unedited_notebooks_run_on_their_edition_and_download_the_current_one(tm
     assert [c for c in cells if c.module] == editions.current().cells
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("metadata", "warnings"), [({}, 0), ({"kcm_lite": {"edition": "x"}}, 1)])
 def test_without_a_known_stamp_the_most_similar_edition_runs(tmp_path, metadata, warnings):
     path = released_notebooks(tmp_path, "7_run_your_manager.ipynb", release="ad94f52")
@@ -316,6 +318,7 @@ def test_without_a_known_stamp_the_most_similar_edition_runs(tmp_path, metadata,
     assert (workbook.edition, len(workbook.warnings)) == (edition("ad94f52"), warnings)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("names", [(), ("1_startup.ipynb",)], ids=["old", "current"])
 def test_a_cell_at_the_end_of_chapter_1_is_there_in_chapter_3(tmp_path, names):
     released_notebooks(tmp_path, *names, release="937e4b2")
@@ -323,6 +326,7 @@ def test_a_cell_at_the_end_of_chapter_1_is_there_in_chapter_3(tmp_path, names):
     assert opened(tmp_path, 3)[1]["MINE"] == 1
 
 
+@pytest.mark.slow
 def test_an_edit_follows_its_cell_into_another_chapter(tmp_path, download):
     change(released_notebooks(tmp_path, "2_options_to_config.ipynb"), "4 * 2**20", "8 * 2**20")
     (warning,) = opened(tmp_path, 3)[0].warnings
@@ -340,6 +344,7 @@ def test_unedited_notebooks_get_the_fix_for_certificate_authorities(tmp_path, do
     assert "Warning" not in output
 
 
+@pytest.mark.slow
 def test_edits_beside_the_fix_for_adopted_pods_merge_with_it(tmp_path, download):
     released_notebooks(tmp_path, release="c1e00257")
     lines = ["claimed = []", 'fields = ", ".join(unsupported_fields(job))']
@@ -377,6 +382,7 @@ def test_an_edit_in_each_cell_merges_with_the_log_the_advice_and_the_takeover(tm
     assert "Put -job at the front" in advice
 
 
+@pytest.mark.slow
 def test_an_edit_to_the_finish_time_merges_with_the_fix_for_sidecars(tmp_path, download):
     change(released_notebooks(tmp_path, release="3ea6caea"), "max(parse_time(", "min(parse_time(")
     output, files = download()
@@ -385,6 +391,7 @@ def test_an_edit_to_the_finish_time_merges_with_the_fix_for_sidecars(tmp_path, d
     assert b'get("restartPolicy") == "Always"' in files["my_manager/job.py"]
 
 
+@pytest.mark.slow
 def test_deleting_the_oldest_pod_first_merges_with_the_fix_for_restarts(tmp_path, download):
     released_notebooks(tmp_path, release="3ea6caea")
     change(tmp_path, "        -parse_time(pod[", "        parse_time(pod[")
@@ -394,6 +401,7 @@ def test_deleting_the_oldest_pod_first_merges_with_the_fix_for_restarts(tmp_path
     assert b"restartCount" in files["my_manager/pods.py"]
 
 
+@pytest.mark.slow
 def test_a_conflict_keeps_the_readers_cell_with_a_warning(tmp_path, download):
     change(released_notebooks(tmp_path), "Seconds=600", "Seconds=60")
     output, files = download()

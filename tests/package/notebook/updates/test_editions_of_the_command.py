@@ -1,5 +1,7 @@
 """Edits to the cells that have since changed for shared clusters merge with those changes."""
 
+import pytest
+
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.workbook import editions
 from kcm_lite.workbook.cells import CHAPTERS
@@ -21,6 +23,7 @@ EDITS = {
 }
 
 
+@pytest.mark.slow
 def test_a_download_has_the_edit_to_each_cell_and_the_books_changes(tmp_path):
     released_notebooks(tmp_path, release="3ce3b1de")
     for old, new in EDITS.values():

@@ -126,6 +126,7 @@ def test_a_failed_request_is_logged_unless_the_controller_reports_it(capsys, mon
     ]
 
 
+@pytest.mark.slow
 def test_the_library_prints_nothing():
     code = "from tests.package.remote.manager.test_logs import *; sync_with(Forbidden('no'))"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, cwd=ROOT, check=True)

@@ -48,6 +48,7 @@ def test_the_remedy_works():
     assert "Deployment/wiki finished" in text and "Multi-Attach" not in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("objects", "actions", "hint"),
     [

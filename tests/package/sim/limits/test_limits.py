@@ -440,6 +440,7 @@ def test_settle_takes_any_upper_bound_if_the_cluster_becomes_idle(until):
     assert 0 < cluster.settle(until=until) < 3600
 
 
+@pytest.mark.slow
 def test_settle_stops_after_ten_years_if_the_cluster_stays_busy():
     cluster = Cluster(job_duration=1)
     cluster.apply(cron_job(schedule="@yearly"))

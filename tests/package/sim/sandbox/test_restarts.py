@@ -119,6 +119,7 @@ def test_clearing_a_fault_restores_the_program_that_has_lost_its_lease(sandbox, 
     assert len(sandbox.manager.processes) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(10))
 def test_random_sequences_run_the_programs_that_a_model_predicts(sandbox, seed):
     async def program(connection, name):

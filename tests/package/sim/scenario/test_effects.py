@@ -103,6 +103,7 @@ def test_other_rejections_pass():
     assert report.code == 0 and "5 actions were rejected" in report.out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("assertion", "is_expected"),
     [

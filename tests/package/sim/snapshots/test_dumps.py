@@ -99,6 +99,7 @@ def test_ready_pods_are_available_from_the_start(load):
     assert measure(cluster.trace, "default/web").lowest == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "DaemonSet"])
 def test_pods_that_select_their_nodes_are_kept(load, kind):
     labels = {"disk": "ssd"}
@@ -192,6 +193,7 @@ def test_exported_and_written_objects_keep_their_order():
     assert [line.partition(".")[0] for line in lines] == ["deployment", "job", "statefulset"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("nodes", [0, 1, 3])
 def test_a_daemon_set_gets_only_the_nodes_that_the_cluster_lacks(nodes):
     items = dump_of([workload("DaemonSet", "agent"), web()], 20)
@@ -427,6 +429,7 @@ def test_a_daemon_set_that_loses_its_pods_gets_a_note():
     assert "3 of 3 pods ready" in note and "ends with 0 of 0 pods ready" in note
 
 
+@pytest.mark.slow
 def test_a_what_if_option_neither_causes_nor_hides_a_note():
     options = "--set-image", "app:2", "--fail-pull"
     assert not differences(simulate(dump_of(web()), *options))
@@ -737,6 +740,7 @@ def test_a_rollout_that_may_not_delete_a_pod_is_stuck(needs):
     assert stuck(crowded_rollout(6, max_unavailable=0, **needs)).code == 1
 
 
+@pytest.mark.slow
 def test_a_rollout_without_its_owners_says_what_is_not_checked():
     items = crowded_rollout(6)
     for kinds in ["Pod"], ["Pod", "ReplicaSet"], ["Pod", "Deployment"]:
@@ -757,6 +761,7 @@ def test_a_pod_that_waits_in_the_simulation_too_is_no_finding():
     assert stuck(items).code == CANNOT_TELL
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("option", ["--node-cpu=32", "--nodes=5", "--node-label=disk=ssd"])
 def test_other_nodes_could_be_the_cure(option):
     report = stuck(unschedulable_dump(web(1)), option)
@@ -824,6 +829,7 @@ def test_a_healthy_deployment_is_never_unavailable(load, replicas):
     assert "Available is False" not in str(cluster.timeline())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("strategy", "release", "stalls"),
     [("Recreate", "1.34", True), ("Recreate", "1.35", False), ("RollingUpdate", "1.34", False)],
@@ -855,6 +861,7 @@ def deleting(items, kind, finalizer="foregroundDeletion"):
     return [edited(obj, "metadata", **fields) if obj["kind"] == kind else obj for obj in items]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "manifest", [web(), job("sleep 100"), workload("StatefulSet", "db")], ids=lambda m: m["kind"]
 )

@@ -180,6 +180,7 @@ def round_trip(seed):
     return "no evidence" if is_healthy and looks_healthy(items) else "wrong"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(trials(10, full=1000)))
 def test_a_dump_reaches_the_outcome_of_its_cluster(seed, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

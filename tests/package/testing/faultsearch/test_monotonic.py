@@ -215,6 +215,7 @@ def test_a_stale_cache_keeps_a_step_that_its_last_step_needs(others):
     assert search("none", steps, replay="stale:secrets:1").startswith("No fault changed")
 
 
+@pytest.mark.slow
 def test_a_later_check_that_needs_every_state_to_be_seen():
     def expect_a_former_child(cluster):
         assert cluster.created("secrets") == 1

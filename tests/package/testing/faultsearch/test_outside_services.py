@@ -46,6 +46,7 @@ CLOUD = Cloud()
 OPTIONS = {"outside": {"cloud": CLOUD}, "ignore": "cloud.reads"}
 
 
+@pytest.mark.slow
 def test_a_leak():
     async def sync(controller, widget):
         if "status" not in widget:
@@ -84,6 +85,7 @@ def test_a_method_is_one_write_and_a_step_is_none():
     assert "not used as crash points: call cloud.find" in summary
 
 
+@pytest.mark.slow
 def test_a_transaction_that_adds_a_nested_id_to_a_class_attribute():
     class DNS:
         zones: ClassVar = {"example.com": {}}

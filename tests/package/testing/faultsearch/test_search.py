@@ -390,6 +390,7 @@ def test_progress_and_the_budget(monkeypatch, capsys):
     assert "\rkcm-lite: fault 8 of 8 (" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_a_failure_that_the_budget_leaves_unrepeated(monkeypatch):
     runs = []
     monkeypatch.setattr("time.monotonic", lambda: 40.0 * len(runs))

@@ -30,6 +30,7 @@ def test_an_operator_that_misses_an_event(fault):
     search(sync, [CREATE, edit], **options)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "first", "second", "cause"),
     [

@@ -111,6 +111,7 @@ def test_many_attempts_get_few_labels():
     assert layout.height - layout.margin.t < 630
 
 
+@pytest.mark.slow
 @both
 def test_a_rollout_has_its_revisions_limits_and_counts(manager):
     namesake = web(9) | {"metadata": {"name": "web", "namespace": "other"}}

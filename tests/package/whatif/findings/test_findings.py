@@ -62,6 +62,7 @@ def test_an_autoscaler_of_zero_replicas_is_no_damage():
     assert not any("cannot scale" in finding for finding in report.data["damage"])
 
 
+@pytest.mark.slow
 def test_an_added_failure_does_not_hide_a_regression():
     recreated = edited(container(WEB, image="b"), "spec", strategy={"type": "Recreate"})
     report = upgrade([WEB], [recreated], "--do", "deletePod, pick: all, at: 60")
