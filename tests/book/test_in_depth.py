@@ -49,7 +49,7 @@ RESULTS = {
         "retries-run": r"^16 attempts",
     },
     "17_expectations_in_depth": {
-        "ea63639e": r"'small manager': 12, 'full manager': 3\}",
+        "ea63639e": r"'small manager': 4, 'full manager': 4, 'as 1.35': 10\}",
         "a6b820c1": r"creates 8 pods without expectations, and 3 with",
         "5ba8bdff": r"satisfied: True",
         "19a34670": r"satisfied: False\n.*\['default/web-2'\]",

@@ -27,6 +27,8 @@ NO_ELECTION = "--leader-elect=false"
 FAST = NO_ELECTION, "--kube-api-qps=1000", "--kube-api-burst=1000"
 MAX_STEPS = 200_000
 """The callbacks that the event loop may run in a story. None needs a tenth of this."""
+ROUTINE_LOGGERS = {"log_write", "log_conditions", "log_backoff"}
+"""Their lines would push the failures out of a report, which has the writes in its steps."""
 
 
 class Exited(Exception):
@@ -110,7 +112,7 @@ class Story(Sandbox):
     Attributes:
         case: What sets this story apart from the rule's others.
         functions: The likely culprits, if this story narrows down those of its rule.
-        messages: What the managers have logged, apart from the progress of their startup.
+        messages: What the managers have logged, apart from their startup and routine work.
         may_exit: Whether a manager has a reason to exit.
         exits: The times at which managers have exited.
     """
@@ -148,6 +150,8 @@ class Story(Sandbox):
 
     def _keep_message(self, identity: str, record: logging.LogRecord) -> None:
         super()._keep_message(identity, record)
+        if record.funcName in ROUTINE_LOGGERS:
+            return
         writes = (sent for sent in self.traffic.sent if sent.is_write and sent.resource != "leases")
         has_started = any(sent.request.agent == identity for sent in writes)
         if not record.exc_info and (has_started or record.levelno >= logging.WARNING):

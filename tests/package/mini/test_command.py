@@ -86,7 +86,7 @@ def test_a_bad_flag_is_explained(fails, flag, message):
     [
         (None, "No such file"),
         ("directory", "Is a directory"),
-        (b"", MALFORMED),
+        (b"", "'current-context' is missing"),
         (bytes(range(256)), MALFORMED),
         (f"token: [{TOKEN}".encode(), "invalid YAML; check line 1\n"),
         (f"a: b\ntoken: '{TOKEN}\nc: d".encode(), "check line 2 to line 3"),

@@ -220,7 +220,7 @@ def test_a_field_that_the_api_server_drops_is_logged(sandbox):
     sandbox.apply([definition, custom("Gadget")])
     start(sandbox, "Gadget", sync)
     sandbox.run_for(5)
-    assert sandbox.log[-1][2].endswith('/one/status: unknown field "status.cuont"')
+    assert sandbox.log[-2][2].endswith('/one/status: unknown field "status.cuont"')
 
 
 def test_a_cluster_scoped_object_is_created_despite_a_namespace(sandbox):

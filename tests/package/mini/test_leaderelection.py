@@ -178,7 +178,8 @@ def test_the_log_tells_the_story_of_an_election(sandbox):
     write_lease(sandbox)
     sandbox.start(lead_and_release).run_for(20)
     messages = [message for _, _, message in sandbox.log]
-    assert messages == ["Standing by, because other holds the Lease", "Released the Lease"]
+    assert messages[0].startswith("Standing by, because other holds the Lease kube-system/")
+    assert messages[1:] == ["Released the Lease"]
 
 
 def test_a_release_can_do_without_the_retry(sandbox):

@@ -36,7 +36,7 @@ def two_managers(sandbox):
 
 
 def test_the_leader_logs_its_startup(two_managers):
-    assert messages(two_managers, "manager-1") == [
+    assert messages(two_managers, "manager-1")[:2] == [
         "Became the leader as manager-1",
         f"Caches have synced; starting {5 * len(CONTROLLERS)} workers",
     ]
@@ -45,7 +45,8 @@ def test_the_leader_logs_its_startup(two_managers):
 def test_a_standby_only_reads_the_lease(two_managers):
     sent = {(r.method, r.path) for r in two_managers.requests if r.identity == "manager-2"}
     assert [(method, path.split("/")[-2]) for method, path in sent] == [("GET", "leases")]
-    assert messages(two_managers, "manager-2") == ["Standing by, because manager-1 holds the Lease"]
+    (message,) = messages(two_managers, "manager-2")
+    assert message.startswith("Standing by, because manager-1 holds the Lease")
     assert two_managers.created("pods") == 2
 
 
@@ -82,7 +83,10 @@ def test_an_unsupported_job_is_left_alone_and_reported_once(sandbox, spec):
     reference = {"apiVersion": "batch/v1", "kind": "Job", "namespace": "default", "name": "job"}
     assert event["involvedObject"] == reference | {"uid": before["metadata"]["uid"]}
     assert field in event["message"]
-    assert messages(sandbox, "manager-1")[1:] == [f"Job default/job: {event['message']}"]
+    assert messages(sandbox, "manager-1")[1:] == [
+        f"Job default/job: {event['message']}",
+        f"Job default/job: created Event default/{event['metadata']['name']}",
+    ]
     assert messages(sandbox, "manager-2") == messages(sandbox, "manager-1")
 
 

@@ -8,14 +8,14 @@ from pathlib import Path
 import pytest
 
 from kcm_lite.mini.connection import choose_proxy, describe_failure, read_context
-from kcm_lite.mini.login import Login
+from kcm_lite.mini.login import Login, UnsupportedLoginError
 
 CONTEXT = {"current-context": "a", "contexts": [{"name": "a", "context": {"cluster": "b"}}]}
 PROGRAM = {"apiVersion": "client.authentication.k8s.io/v1", "command": sys.executable}
 
 
 def message_of(function, *arguments):
-    with pytest.raises((ValueError, OSError)) as raised:
+    with pytest.raises((ValueError, OSError, UnsupportedLoginError)) as raised:
         function(*arguments)
     return str(raised.value)
 

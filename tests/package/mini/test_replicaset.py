@@ -100,7 +100,7 @@ def test_a_pod_that_its_node_has_evicted_is_replaced(sandbox):
 def test_the_time_of_readiness_matters_only_with_a_delay(delay, ready_since, available):
     client = SimpleNamespace(now=lambda: 1000, update=AsyncMock(side_effect=lambda rs, _: rs))
     ready = {"type": "Ready", "status": "True", "lastTransitionTime": timestamp(1000 + ready_since)}
-    rs = workload("ReplicaSet", "web", minReadySeconds=delay)
+    rs = workload("ReplicaSet", "web", replicas=1, minReadySeconds=delay)
     rs = changed(rs, "metadata", generation=1, resourceVersion="1")
     controller = SimpleNamespace(client=client, queue=Mock())
     asyncio.run(report_replicas(controller, rs, [{"status": {"conditions": [ready]}}]))

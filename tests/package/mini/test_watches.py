@@ -26,6 +26,10 @@ def lists(sandbox):
     return [request for request in sandbox.requests if request.path == "/api/v1/pods"]
 
 
+def failures(sandbox):
+    return [text for *_, text in sandbox.log if " failed: " in text]
+
+
 def test_a_quiet_cluster_is_listed_once_and_nothing_is_logged(sandbox):
     sandbox.run_for(3600)
     assert (len(lists(sandbox)), len(sandbox.log)) == (1, 1)
@@ -43,9 +47,8 @@ def test_a_dead_watch_duplicates_no_pod(sandbox, dies_at, open_only):
     assert sandbox.created("pods") == 4
     assert sandbox.read("job/job")["status"]["succeeded"] == 1
     if lists(sandbox)[1:]:
-        assert (
-            f"Watching Pods failed: the watch timed out after {WATCH_TIMEOUT} s" in sandbox.log[1]
-        )
+        message = f"Watching Pods failed: the watch timed out after {WATCH_TIMEOUT} s"
+        assert failures(sandbox)[0] == message
 
 
 def test_two_lists_can_time_out_before_an_expectation_expires():
@@ -73,7 +76,7 @@ def test_a_version_that_has_expired_causes_a_new_list(sandbox):
     sandbox.apply(workload("ReplicaSet", "web", replicas=2))
     table.forgotten = sandbox.server.store.revision
     sandbox.run_for(5)
-    assert "too old resource version" in sandbox.log[-1][2]
+    assert "too old resource version" in failures(sandbox)[-1]
     assert sandbox.created("pods") == 2
 
 
@@ -123,3 +126,30 @@ def test_a_watch_says_once_that_it_has_recovered_but_not_while_only_its_lists_su
     *failures, recovery = (text for *_, text in sandbox.log if "Watching pods" in text.capitalize())
     assert set(failures) == {"Watching Pods failed: forbidden"}
     assert recovery == "Watching pods has recovered"
+
+
+def break_informer(sandbox, resource, seconds):
+    faults = [{"fault": "stallWatch"}, {"fault": "callError", "error": "internal", "verb": "list"}]
+    sandbox.inject([fault | {"resource": resource, "for": seconds} for fault in faults])
+
+
+def test_an_expectation_does_not_expire_while_the_pod_informer_is_failing(sandbox):
+    break_informer(sandbox, "pods", 3600)
+    sandbox.apply(workload("Job", "payment", command="sleep 5"))
+    sandbox.run_for(3700)
+    assert sandbox.created("pods") == sandbox.read("job/payment")["status"]["succeeded"] == 1
+
+
+@pytest.mark.parametrize(("outage", "other_outage"), [(1000, 1), (100, 3600)])
+def test_a_lost_pod_is_replaced_once_the_pod_informer_works(sandbox, outage, other_outage):
+    break_informer(sandbox, "pods", outage)
+    break_informer(sandbox, "jobs", other_outage)
+    sandbox.inject({"fault": "stallWatch", "resource": "pods", "openOnly": True, "for": 3600})
+    sandbox.apply(workload("ReplicaSet", "web", replicas=1))
+    sandbox.run_for(5)
+    (pod,) = sandbox.read_all("pods")
+    sandbox.delete(f"pod/{pod['metadata']['name']}", grace_period_seconds=0)
+    sandbox.run_until(max(outage, EXPECTATIONS_TIMEOUT) - 1)
+    assert sandbox.created("pods") == 1
+    sandbox.run_for(65)
+    assert sandbox.created("pods") == 2

@@ -11,6 +11,8 @@ from kcm_lite.workbook.cells import MANAGER_CHAPTERS, NOTEBOOKS
 from kcm_lite.workbook.modules import Definition, Module, Statement, assemble
 
 PACKAGE = "kcm_lite.mini"
+LABEL = "It is [the book's source](#the-books-source), which can change."
+"""Each section has this, because a link or a search skips the page's introduction."""
 
 
 def sections() -> Iterator[str]:
@@ -20,7 +22,7 @@ def sections() -> Iterator[str]:
         path = f"{PACKAGE}.{name}".removesuffix(".__init__")
         chapter = min(cell.chapter for cell in cells if cell.module == name)
         yield f"## `{name}`"
-        yield f"This module starts in [](../../{NOTEBOOKS[chapter - 1]}.ipynb)."
+        yield f"This module starts in [](../../{NOTEBOOKS[chapter - 1]}.ipynb). {LABEL}"
         # Directly below the heading, this would give it an ID with dots, which the search misses.
         yield _rst(f".. automodule:: {path}")
         yield from _variables(module)

@@ -43,6 +43,13 @@ def test_a_failure_has_the_values_the_time_the_writes_a_plot_and_the_sandbox(cap
     assert result.sandbox.clock.is_closed()
 
 
+def test_the_log_in_a_failure_has_the_readers_lines_without_the_routine_ones(capsys):
+    noisy = f"from . import log; log.info('my note'); {NO_MINIMUM[1]}"
+    check(edited(NO_MINIMUM[0], noisy), rule="deployment.keeps_its_limits")
+    _, logged = in_one_line(capsys.readouterr().out).split("Your manager has logged:")
+    assert "my note" in logged and "default/web" not in logged
+
+
 @pytest.mark.slow
 def test_further_failures_are_only_listed_and_point_to_their_common_function(capsys):
     check(edited("return min(delay, BACKOFF_CAP)", "return 0"), chapter=4)
