@@ -19,6 +19,7 @@ import kcm_lite
 from kcm_lite import cli
 from kcm_lite.notebook import download_manager
 from kcm_lite.notebook.downloads import distribution, library
+from kcm_lite.workbook.cells import FOLDER
 from kcm_lite.workbook.transfer import file_name
 from tests.support.saved_work import chapter, written, zipped
 
@@ -186,6 +187,12 @@ def test_a_project_overwrites_nothing(export):
     Path("acme/README.md").rename("acme/wheels")  # a file in place of the last folder
     assert export("work", "--source", "--name=acme")[0] == 2
     assert [path.name for path in Path("acme").rglob("*") if path.is_file()] == ["wheels"]
+
+
+@pytest.mark.parametrize("command", [["check"], ["format", "--check"]])
+def test_a_new_project_passes_ruff(export, command):
+    assert export(str(FOLDER), "--source", "--output=project")[0] == 0
+    subprocess.run([sys.executable, "-m", "ruff", *command], cwd="project", check=True)
 
 
 def test_a_project_has_the_managers_tests_and_can_accept_a_broken_rule(export):

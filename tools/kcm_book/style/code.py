@@ -6,6 +6,8 @@ from ruff import find_ruff_bin
 
 from kcm_book.page_lists import CHAPTERS, OTHERS, ROOT, WITH_OUTPUTS, WITHOUT_OUTPUTS
 
+AS_IN_AN_EXPORT = "--isolated", "--line-length=88", "--target-version=py314"
+
 
 def lint() -> int:
     """Print the problems, and return the exit status."""
@@ -17,7 +19,7 @@ def reformat(check: bool) -> int:
     command = ["format", "--check"] if check else ["format"]
     status = max(
         _ruff(*command, "--exclude=./book", ".", *OTHERS),
-        _ruff(*command, "--isolated", "--line-length=88", *CHAPTERS, "kcm_lite/mini"),
+        _ruff(*command, *AS_IN_AN_EXPORT, *CHAPTERS, "kcm_lite/mini"),
     )
     if status and check:
         print("To fix that, run: make format export")
