@@ -51,7 +51,7 @@ def cannot_vouch_for(kept: Cell, book: Sequence[Cell]) -> bool:
 
     For example, an old ``Config`` passes the trial without a field that only the command reads.
     """
-    if kept.module in loading.HTTP_SIDE:
+    if kept.module in (*loading.HTTP_SIDE, "probes"):
         return True
     needed = {
         node.attr
