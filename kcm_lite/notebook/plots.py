@@ -1,8 +1,6 @@
 """Plots as plain dicts, because the plotly package is not available in the browser."""
 
-import tempfile
 import textwrap
-import webbrowser
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from html import escape
@@ -165,12 +163,10 @@ class Plot:
 
     def show(self) -> None:
         """Display the plot in a notebook or on the site. From a script, it opens in a browser."""
-        if renderer is not _show_in_jupyter or current_shell() or not _plotly_renderer():
-            renderer(self.figure, self.caption)
-        elif _plotly_renderer() == "browser":
-            self._open_as_file()
-        else:
+        if renderer is _show_in_jupyter and current_shell() is None and _has_plotly_renderer():
             self._with_caption("show").show()
+        else:
+            renderer(self.figure, self.caption)
 
     _ipython_display_ = show  # for a cell's last expression
 
@@ -181,13 +177,6 @@ class Plot:
     def write_image(self, file: str | Path, **options: Any) -> None:
         """Save them as an image, such as a PNG file. Plotly needs kaleido and Chrome for that."""
         self._with_caption("write_image").write_image(file, **options)
-
-    def _open_as_file(self) -> None:
-        """Plotly would serve the page, and wait forever if the browser never fetches it."""
-        path = Path(tempfile.mkdtemp(prefix="kcm-lite-"), "plot.html")
-        self.write_html(path)
-        print(f"The plot is in {path}", flush=True)
-        webbrowser.open(path.as_uri())
 
     def _with_caption(self, method: str) -> Any:
         """Return a Plotly figure that has the caption below its axes."""
@@ -269,9 +258,9 @@ def _text(label: str) -> str:
     return escape(str(label), quote=False)  # plotly interprets HTML tags
 
 
-def _plotly_renderer() -> str | None:
+def _has_plotly_renderer() -> bool:
     """Plotly has none on a machine without a browser, where its ``show`` draws nothing."""
-    return import_module("plotly.io").renderers.default if find_spec("plotly") else None
+    return bool(find_spec("plotly") and import_module("plotly.io").renderers.default)
 
 
 def _show_in_jupyter(figure: Figure, caption: str) -> None:

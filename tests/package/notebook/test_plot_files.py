@@ -3,9 +3,6 @@
 import copy
 import re
 import sys
-import tempfile
-import webbrowser
-from pathlib import Path
 
 import plotly.io as pio
 import pytest
@@ -23,14 +20,12 @@ def plot(monkeypatch):
 
 
 @pytest.fixture
-def opened(monkeypatch, tmp_path):
-    """The addresses that a browser would have opened, and the figures that Plotly got."""
-    shown = []
-    monkeypatch.setattr(pio, "show", shown.append)
-    monkeypatch.setattr(webbrowser, "open", shown.append)
-    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+def opened(monkeypatch):
+    """The figures that Plotly would have opened in a browser."""
+    figures = []
+    monkeypatch.setattr(pio, "show", figures.append)
     monkeypatch.setattr(pio.renderers, "default", "browser")
-    return shown
+    return figures
 
 
 def axis_title(figure):
@@ -64,16 +59,10 @@ def test_a_missing_library_is_named_with_its_remedy(plot, tmp_path, monkeypatch)
         plot.write_html(tmp_path / "plot.html")
 
 
-def test_show_opens_a_file_and_does_not_wait_for_the_browser(plot, opened, capsys):
-    plot.show()
-    path = Path(capsys.readouterr().out.removeprefix("The plot is in ").strip())
-    assert opened == [path.as_uri()] and CAPTION in path.read_text("utf-8")
-
-
-def test_show_uses_any_other_renderer_of_plotly(plot, opened, monkeypatch):
-    monkeypatch.setattr(pio.renderers, "default", "json")
+def test_show_leaves_the_browser_to_plotly_and_prints_nothing(plot, opened, capsys):
     plot.show()
     assert [axis_title(figure)[-1] for figure in opened] == [CAPTION]
+    assert not capsys.readouterr().out
 
 
 @pytest.mark.parametrize("missing", ["browser", "plotly"])
