@@ -35,7 +35,13 @@ class Widget:
     def plot(self, settings: Settings, notices: Notices) -> Plot:
         """Run the experiment. The caption also names the reader's changes to the package."""
         with notices.collected() as lines:
-            plot = self.experiment(**settings)
+            plot: object = self.experiment(**settings)
+        if not isinstance(plot, Plot):
+            found = "None" if plot is None else f"a value of type {type(plot).__name__}"
+            raise TypeError(
+                f"the function that you pass to explore must return a Plot, but it returned {found}"
+                '. End it with a line such as: return Plot.lines(series, "A caption.")'
+            )
         return Plot(plot.figure, " ".join([plot.caption, *lines]))
 
 
