@@ -542,19 +542,20 @@ def test_a_plots_alternative_text_follows_its_explorer(alt, caption, point, expe
 
 
 @pytest.mark.slow
-def test_a_labs_alternative_text_has_the_settings_and_each_lines_last_value():
+def test_a_labs_alternative_text_has_the_settings_and_each_lines_last_value_and_peak():
     import pandas as pd
     import plotly.express as px
 
     from kcm_lite.viz.explorer import Explorer
 
     def build(surge, lag):
-        table = pd.DataFrame({"active": [1, surge, 10 * surge], "ready": [0, lag, None]})
+        table = pd.DataFrame({"active": [10 * surge, 20, surge], "ready": [0, lag, None]})
         labels = {"value": "pods", "variable": "", "index": "second"}
         return px.line(table, labels=labels, title="Pods").add_heatmap(x=[1], y=[1], z=[[1]])
 
     spec = Explorer(build, {"surge": [1, 2], "lag": [0.1, 0.25, 3]}, alt="Pods").static_spec()
     assert cells.alt_text(spec, 4) == (
         "Pods. Settings: surge 2, lag 0.25. "
-        "Last values: active, pods 20 at second 2; ready, pods 0.25 at second 1."
+        "Last values: active, pods 2 at second 2 (peak 20 at 0); "
+        "ready, pods 0.25 at second 1 (peak 0.25 at 1)."
     )

@@ -1,10 +1,11 @@
-"""Put an Explorer's settings and its plot's last values into words, for screen readers.
+"""Put an Explorer's settings and its plot's last values and peaks into words, for screen readers.
 
-For example: "Settings: surge 3. Last values: active, pods 10 at seconds 42.5."
+For example: "Settings: surge 3. Last values: active, pods 10 at seconds 42.5 (peak 13 at 2)."
 """
 
 import base64
 from collections.abc import Iterator
+from operator import itemgetter
 from typing import Any
 
 import numpy as np
@@ -35,6 +36,9 @@ def _last_values(spec: Json, point: Json) -> Iterator[str]:
             x, y = points[-1]
             name = f"{_title(layout, 'legend')} {trace.get('name', '')}".strip()
             value = f"{_on_axis(layout, trace, 'y', y)} at {_on_axis(layout, trace, 'x', x)}"
+            if all(isinstance(y, int | float) for _, y in points):  # categories have no peak
+                time, peak = max(points, key=itemgetter(1))
+                value += f" (peak {_text(peak)} at {_text(time)})"
             yield f"{name}, {value}" if name else value
 
 
@@ -55,5 +59,8 @@ def _title(layout: Json, part: str) -> str:
 
 def _on_axis(layout: Json, trace: Json, axis: str, value: object) -> str:
     number = trace.get(f"{axis}axis", axis).removeprefix(axis)
-    text = f"{round(value, 3):.10g}" if isinstance(value, float) else value
-    return f"{_title(layout, f'{axis}axis{number}')} {text}".strip()
+    return f"{_title(layout, f'{axis}axis{number}')} {_text(value)}".strip()
+
+
+def _text(value: object) -> str:
+    return f"{round(value, 3):.10g}" if isinstance(value, float) else str(value)
