@@ -13,7 +13,7 @@ from kcm_lite.cli.imports import exported_modules, missing_imports
 from kcm_lite.cli.terminal import print_error, print_line
 from kcm_lite.util.files import check_writable, copy_owner, os_error, write_file
 from kcm_lite.workbook import transfer
-from kcm_lite.workbook.moves import migrated
+from kcm_lite.workbook.moves import FIELD_FUNCTION, FIELDS, migrated, old_fields
 from kcm_lite.workbook.saves import saved_content
 
 
@@ -48,11 +48,24 @@ def main(args: argparse.Namespace) -> int:
                 f"{path}, cell {number}: {name} does not exist, and has no known "
                 "replacement; look up what you need in the API reference"
             )
-        if not is_changed and not missing:
+        doubts = _doubtful_fields(cells)
+        for number, name in doubts:
+            print_line(
+                f"{path}, cell {number}: .{name} was not changed. If it is a field of the result "
+                f"of {FIELD_FUNCTION}, rename it to .{FIELDS[name]}."
+            )
+        if not (is_changed or missing or doubts):
             current += 1
     if changed or current:
         print_line(f"Notebooks migrated: {changed}. Already up to date: {current}.")
     return code
+
+
+def _doubtful_fields(cells: dict[int, str]) -> list[tuple[int, str]]:
+    """Return the old names that remain. Only the reader knows whether they are fields."""
+    if not any(f"{FIELD_FUNCTION}(" in source for source in cells.values()):
+        return []
+    return sorted({(n, token.string) for n in cells for token in old_fields(cells[n])})
 
 
 def _notebooks_in(folder: Path, errors: list[OSError]) -> Iterator[Path]:

@@ -11,16 +11,21 @@ For example, ``moves.json`` says that ``client._labels`` is now ``client.labelin
 The table's ``paths`` has packages, modules and definitions, and the longest match wins. Its
 ``strings`` is for paths without ``kcm_lite``, such as an argument of ``compare_edit``: in a cell
 that contains a key, a string can list paths that are relative to the key's value.
-Its ``fields`` has the attributes to rename throughout a notebook that names a module. No cell that
-runs on the site uses one.
+Its ``fields`` has the renamed attributes of a function's result, and the IDs of the book's cells
+that use them. In any other cell, such a name can be the reader's own, so it stays. None of those
+cells runs on the site.
 
 A draft need not be valid Python, so this module works on text. The site shows drafts before Python
 has loaded, so ``tools/kcm_book/web/work/moves.mjs`` applies the same table by the same rules.
 """
 
+import io
 import json
 import re
+import tokenize
+from contextlib import suppress
 from functools import partial
+from itertools import pairwise
 from pathlib import Path
 
 from kcm_lite.workbook.cells import Json
@@ -29,7 +34,9 @@ from kcm_lite.workbook.directives import EXPORT_HEADER
 _TABLE = json.loads(Path(__file__).with_suffix(".json").read_bytes())
 PATHS: dict[str, str] = _TABLE["paths"]
 STRINGS: dict[str, str] = _TABLE["strings"]
-FIELDS: dict[str, dict[str, str]] = _TABLE["fields"]
+FIELDS: dict[str, str] = _TABLE["fields"]["names"]
+FIELD_CELLS: list[str] = _TABLE["fields"]["cells"]
+FIELD_FUNCTION: str = _TABLE["fields"]["function"]
 
 REMEDY = (
     "Save and close your notebooks, run this on their folder, and restart the kernel:\n"
@@ -41,7 +48,6 @@ _FROM_IMPORT = re.compile(
     r"\bfrom[ \t]+kcm_lite\.([\w.]+)[ \t]+import\b[ \t]*"
     r"(\((?:[\w\s,]|#[^\n]*\n)*\)|(?:[\w \t,]|\\\r?\n)*\w)"
 )
-_ATTRIBUTE = re.compile(r"(?<=[\w)\]]\.)\w+")
 _COMMENT = re.compile(r"#[^\r\n]*")
 _IMPORTED_NAME = re.compile(r"(\w+)(?:[\s\\]+as[\s\\]+(\w+))?")
 _FULL_PATH = re.compile(r"(?<![\w.])kcm_lite\.([\w.]+)")
@@ -70,14 +76,34 @@ def with_new_paths(source: str) -> str:
 
 def migrated(notebook: Json) -> Json:
     """Return a copy of a notebook in which only the text of outdated code cells differs."""
-    text = str(notebook["cells"])
-    fields = {k: v for module in FIELDS if module in text for k, v in FIELDS[module].items()}
-    return notebook | {"cells": [_migrated_cell(cell, fields) for cell in notebook["cells"]]}
+    return notebook | {"cells": [_migrated_cell(cell) for cell in notebook["cells"]]}
 
 
-def _migrated_cell(cell: Json, fields: dict[str, str]) -> Json:
+def old_fields(source: str) -> list[tokenize.TokenInfo]:
+    """Return each attribute with an old name, also in an f-string, but not in literal text."""
+    found = []
+    with suppress(tokenize.TokenError, SyntaxError):  # a draft is read as far as it is Python
+        for before, token in pairwise(tokenize.generate_tokens(io.StringIO(source).readline)):
+            is_attribute = before.exact_type == tokenize.DOT and token.type == tokenize.NAME
+            if is_attribute and token.string in FIELDS:
+                found.append(token)
+    return found
+
+
+def _with_new_fields(source: str) -> str:
+    lines = source.split("\n")
+    for token in reversed(old_fields(source)):
+        (row, start), (_, end) = token.start, token.end
+        line = lines[row - 1]
+        lines[row - 1] = line[:start] + FIELDS[token.string] + line[end:]
+    return "\n".join(lines)
+
+
+def _migrated_cell(cell: Json) -> Json:
     old = "".join(cell["source"]) if cell["cell_type"] == "code" else ""
-    new = _ATTRIBUTE.sub(lambda match: fields.get(match[0], match[0]), with_new_paths(old))
+    new = with_new_paths(old)
+    if cell.get("id") in FIELD_CELLS:
+        new = _with_new_fields(new)
     if new == old:
         return cell
     return cell | {"source": new if isinstance(cell["source"], str) else new.splitlines(True)}

@@ -69,12 +69,22 @@ def notebook_of(*sources):
     return {"cells": [{"cell_type": "code", "source": source} for source in sources]}
 
 
-def test_fields_are_renamed_only_in_a_notebook_that_uses_their_module():
-    uses = "from kcm_lite.viz.faults import healing"
-    old = "print(f'{found.whole_without}', report(x).more, more, found.moreover, 'A. whole')"
-    new = old.replace("whole_without", "baseline_converged_at").replace(").more", ").extra_writes")
-    assert migrated(notebook_of(uses, old)) == notebook_of(uses, new)
-    assert migrated(notebook_of(old)) == notebook_of(old)
+@pytest.mark.parametrize(
+    "code",
+    [
+        "print('é', report(x).OLD, found.OLD, whole, found.wholesome)",
+        "f'{found.OLD:.{x.OLD}f} s.whole {{a.whole}} {y}whole.{z}.whole'",
+        "image = 'shop:1.0.whole'  # a.whole\r\n(found\r\n  .OLD)",
+        "'''\na.whole\n'''.OLD",
+        "%time found.OLD\n!ls $HOME\nfound.OLD?",
+        "found.OLD\nprint('unfinished.whole",
+    ],
+)
+def test_fields_are_renamed_only_in_the_code_of_the_books_cells(code):
+    old, new = code.replace("OLD", "whole"), code.replace("OLD", "converged_at")
+    notebook = notebook_of("from kcm_lite.viz.faults import healing", old, old)
+    notebook["cells"][1]["id"] = "a8dc53fb"
+    assert [cell["source"] for cell in migrated(notebook)["cells"][1:]] == [new, old]
 
 
 def stored_cells(folder):

@@ -9,7 +9,10 @@ from pathlib import Path
 import pytest
 
 from kcm_lite.cli import main
+from tests.compat.second_part import unpack
 from tests.support.commands import run_unprivileged
+from tests.support.saved_work import add_cell, text_of, written
+from tests.support.tools import ROOT
 
 OLD = "from kcm_lite.client._log import log_sync  # 你好"
 NEW = "from kcm_lite.client.log import log_sync  # 你好"
@@ -190,3 +193,20 @@ def test_the_notebook_and_its_copy_keep_the_owner_and_the_permissions(tmp_path):
     for after in path.stat(), (tmp_path / "a.ipynb.bak").stat():
         assert (after.st_uid, after.st_gid) == (before.st_uid, before.st_gid)
         assert after.st_mode == before.st_mode
+
+
+def test_an_old_field_in_a_readers_cell_is_named_and_stays(tmp_path, capsys):
+    name = "kubernetes/28_fault_injection.ipynb"
+    path = unpack(ROOT / "releases/0.17.0-91c55b3e/second_part.zip", tmp_path, name) / name
+    mine = "df.broken.sum(), df.broken.size, 'shop:1.0.more'"
+    written(path, add_cell(json.loads(path.read_bytes()), 1, "mine", mine, "code"))
+    unrelated = write(tmp_path / "billing.ipynb", mine)
+    assert main(["migrate-notebooks", str(path), str(unrelated)]) == 0
+    assert capsys.readouterr().out.splitlines()[1:] == [
+        f"{path}, cell 2: .broken was not changed. If it is a field of the result of healing, "
+        "rename it to .violations.",
+        "Notebooks migrated: 1. Already up to date: 1.",
+    ]
+    notebook = json.loads(path.read_bytes())
+    assert text_of(notebook, "mine") == mine
+    assert "report(fault).violations" in text_of(notebook, "88d33909")
