@@ -17,6 +17,7 @@ def file_without_outputs(content: bytes) -> bytes:
     """Return a notebook's file without outputs. A damaged one is left for its reader to report."""
     try:
         notebook = without_outputs(json.loads(content))
-        return f"{json.dumps(notebook, indent=1, ensure_ascii=False)}\n".encode()
+        text = json.dumps(notebook, indent=1, ensure_ascii=False)
+        return f"{text}\n".encode(errors="backslashreplace")  # for half of a surrogate pair
     except ValueError, KeyError, TypeError, AttributeError:
         return content

@@ -2,8 +2,8 @@
 
 For example, Finder has zipped a folder with ``4_job (1).ipynb``, a checkpoint of it, and
 ``Untitled.ipynb``. The result has chapter 4, because that notebook calls ``open_chapter(4)``. The
-checkpoint is ignored, and the third file is listed as skipped. No name from an archive is ever used
-as a path.
+checkpoint is ignored, and the third file is listed as skipped. Of a name from an archive, only the
+last part is ever used in a path.
 """
 
 import json
@@ -38,8 +38,9 @@ UNUSED_ANSWERS = ".unused-answers"
 REPLACED = "replaced-notebooks"
 """The folder in which loading keeps the notebooks that it replaces."""
 OTHERS = f"{REPLACED}/other"
-"""Where ``my-work.zip`` has the reader's other notebooks, so that no release loads them."""
+"""Where ``my-work.zip`` has the reader's other notebooks, so that none counts as a chapter."""
 IGNORED = {"__MACOSX", "_build", "site-packages", "lost+found", REPLACED}
+NOTEBOOK_SUFFIXES = (".ipynb", ".json")
 OTHER_METHODS = {9: "Deflate64", 12: "bzip2", 14: "LZMA", 93: "Zstandard"}
 """The names of a ZIP file's compression methods, by their numbers."""
 
@@ -60,11 +61,13 @@ class SavedWork:
         notebooks: The content of each chapter, by its number.
         unused_answers: The answers that give way to the book's version, by function.
         skipped: A message for each notebook that is not one of these chapters.
+        extras: The files of the notebooks below `REPLACED`, by their paths, if they were read.
     """
 
     notebooks: dict[int, Json] = field(default_factory=dict)
     unused_answers: dict[str, bytes] = field(default_factory=dict)
     skipped: list[str] = field(default_factory=list)
+    extras: dict[PurePosixPath, bytes] = field(default_factory=dict)
 
     def readings(self) -> list[Reading]:
         """Recognize the chapters, in reading order."""
@@ -110,17 +113,22 @@ def decode(content: bytes) -> Json | None:
         return None
 
 
-def read_work(*paths: Path, needed: Collection[int] = ()) -> SavedWork:
+def read_work(*paths: Path, needed: Collection[int] = (), with_extras: bool = False) -> SavedWork:
     """Return the chapters in some ZIP files, folders or notebooks, with current module paths.
+
+    Only a folder in Jupyter has a place for the other notebooks, so they need ``with_extras``.
 
     Raises:
         WorkError: It is damaged or too large, is from a later release, has no chapter, or has two
             versions of one. Or it lacks a ``needed`` chapter, and has an unreadable folder.
     """
+    work = SavedWork()
     files: list[tuple[PurePosixPath, bytes]] = []
     for path in paths:
         try:
             found = _read_files(path)
+            if with_extras and path.suffix.lower() not in NOTEBOOK_SUFFIXES:
+                work.extras |= _read_files(path, only_extras=True)
         except OSError as error:
             problem = f"{error.filename or path} cannot be read ({error.strerror})"
             raise WorkError(f"{problem}. Check the path.") from None
@@ -129,7 +137,6 @@ def read_work(*paths: Path, needed: Collection[int] = ()) -> SavedWork:
             files.append((name if is_clear else path.name / name, content))
         _check_size(path, (len(content) for _, content in files))
     chosen = {path.name for path in paths}
-    work = SavedWork()
     names: dict[int, PurePosixPath] = {}
     for name, content in files:
         if name.suffix == ".txt":
@@ -167,9 +174,10 @@ def read_work(*paths: Path, needed: Collection[int] = ()) -> SavedWork:
         check_folders(unreadable, set(needed).difference(work.notebooks))
         work.skipped += [f"Skipped {each}, which cannot be read." for each in unreadable]
     work.skipped += [
-        f"Skipped {OTHERS}/{name.name}, which is one of your other notebooks. To use it, copy it "
-        f"out of {path.name or path}."
+        f"Skipped {OTHERS}/{name.name}, which is one of your other notebooks. Keep "
+        f"{path.name or path}, because loading it in Jupyter restores that notebook."
         for path in paths
+        if not with_extras
         for name in _others_in(path)
     ]
     if not work.notebooks:
@@ -204,28 +212,29 @@ def _check_stamp(name: PurePosixPath, notebook: Json) -> None:
         )
 
 
-def _read_files(path: Path) -> list[tuple[PurePosixPath, bytes]]:
+def _read_files(path: Path, only_extras: bool = False) -> list[tuple[PurePosixPath, bytes]]:
+    is_wanted = _is_extra if only_extras else _is_work
     if path.is_dir():
-        names = sorted(_names_in(path))
+        names = sorted(filter(is_wanted, _names_in(path)))
         _check_size(path, ((path / name).stat().st_size for name in names))
         return [(name, (path / name).read_bytes()) for name in names]
-    if path.suffix.lower() in (".ipynb", ".json"):
+    if path.suffix.lower() in NOTEBOOK_SUFFIXES:
         _check_size(path, [path.stat().st_size])
         return [(PurePosixPath(path.name), path.read_bytes())]
     files = []
     try:
         with zipfile.ZipFile(path) as archive:
             entries = {e: PurePosixPath(e.filename.replace("\\", "/")) for e in archive.infolist()}
-            _check_size(path, (e.file_size for e, name in entries.items() if _is_work(name)))
+            _check_size(path, (e.file_size for e, name in entries.items() if is_wanted(name)))
             for entry, name in entries.items():
                 if b"PK\1\2" in entry.comment:  # a damaged length has swallowed the next entry
                     raise zipfile.BadZipFile
                 if IGNORED.isdisjoint(name.parts):
                     # Opening detects a damaged name, which would otherwise hide a chapter.
                     archive.open(entry).close()
-                    if _is_work(name):
-                        with open_entry(archive, entry) as file:
-                            files.append((name, file.read(entry.file_size)))
+                if is_wanted(name):
+                    with open_entry(archive, entry) as file:
+                        files.append((name, file.read(entry.file_size)))
     except zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, UnicodeError:
         raise WorkError(
             f"{path.name} is not a complete ZIP file or a notebook. Save or download it again."
@@ -236,6 +245,10 @@ def _read_files(path: Path) -> list[tuple[PurePosixPath, bytes]]:
 def is_other(name: PurePath) -> bool:
     """Return whether a file is one of the notebooks in `OTHERS`."""
     return name.match(f"{OTHERS}/[!.]*.ipynb")
+
+
+def _is_extra(name: PurePath) -> bool:
+    return name.match(f"{REPLACED}/*/[!.]*.ipynb")
 
 
 def _others_in(path: Path) -> Sequence[PurePath]:
@@ -267,10 +280,9 @@ def _walk(folder: Path) -> Iterator[tuple[str, list[str], list[str]]]:
 
 def _names_in(folder: Path) -> Iterator[PurePosixPath]:
     for parent, _, files in _walk(folder):
-        for file in files:
-            name = PurePosixPath(Path(parent, file).relative_to(folder).as_posix())
-            if _is_work(name):
-                yield name
+        replaced = Path(parent).glob(f"{REPLACED}/*/*")  # the walk skips that folder
+        for path in *(Path(parent, file) for file in files), *replaced:
+            yield PurePosixPath(path.relative_to(folder).as_posix())
 
 
 def _is_work(name: PurePosixPath) -> bool:

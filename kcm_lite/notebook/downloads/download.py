@@ -13,7 +13,15 @@ from urllib.parse import quote
 from kcm_lite.notebook import places
 from kcm_lite.notebook.chapter import blanks, kernel, offpage
 from kcm_lite.notebook.chapter.folder import Folder
-from kcm_lite.notebook.downloads import distribution, library, project, saving, wheel, work_file
+from kcm_lite.notebook.downloads import (
+    distribution,
+    library,
+    omissions,
+    project,
+    saving,
+    wheel,
+    work_file,
+)
 from kcm_lite.notebook.package import imports, loading, toolkit
 from kcm_lite.util.files import write_file
 from kcm_lite.viz.jupyter import current_shell
@@ -60,7 +68,8 @@ def download_work(directory: str | os.PathLike[str] = "dist") -> Path:
     It has what you have saved, and the cells that have run since. None of that code runs, so this
     also works if it is broken. To continue elsewhere, give the file to `load_work`, or choose
     *Load* on the site. An earlier file that has other work is kept as ``my-work-N.zip``.
-    Your other notebooks from the same folder are in its ``replaced-notebooks/other``.
+    It also has each other notebook from the same folder whose code names ``kcm_lite`` or
+    ``my_manager``. The output says what it leaves out.
 
     Args:
         directory: Where to write the file.
@@ -325,7 +334,8 @@ def _save_work_in_jupyter(path: Path) -> None:
     room = transfer.MAX_BYTES - sum(map(len, files.values()))
     # Without a chapter, this is probably the wrong folder.
     others = work_file.other_notebooks(folder) if files else []
-    files |= work_file.extra_notebooks(folder.path, others, room, warn)
+    extras, omitted = work_file.extra_notebooks(folder.path, others, room, warn)
+    files |= extras
     if not files:  # an error would stop Run All, although the reader may have nothing to save
         warn(
             f"nothing was saved, because {folder.path} has none of your notebooks, and no edit has "
@@ -335,11 +345,13 @@ def _save_work_in_jupyter(path: Path) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
     if earlier := work_file.write(path, work_file.zipped(files)):
         print(f"The earlier {path.name} may have work that this one lacks, so it is now {earlier}.")
-    if names := [name for name in files if transfer.is_other(Path(name))]:
+    if names := [each.name for each in map(Path, files) if transfer.is_other(each)]:
         print("The file also has your other notebooks:", *names, sep="\n  ")
     if cells := folder.unsaved_cells(_open_page(), CHAPTERS, with_plain=True):
         _print_unsaved_cells(folder, cells)
-    print("Any other change is missing unless you chose File > Save All before you ran this cell.")
+    print("Unless you chose File > Save All first, your latest changes can be missing.")
+    omitted += omissions.other_files(folder.path, files, path)
+    print(*omissions.describe(omitted, folder.path), sep="\n")
     offer(path)
 
 

@@ -11,7 +11,15 @@ from contextlib import suppress
 from kcm_lite.notebook.chapter import unsaved
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.workbook import images, transfer
-from kcm_lite.workbook.cells import CHAPTERS, FOLDER, Cell, CellError, Json, unknown_chapters
+from kcm_lite.workbook.cells import (
+    CHAPTERS,
+    FOLDER,
+    NOTEBOOKS,
+    Cell,
+    CellError,
+    Json,
+    unknown_chapters,
+)
 from kcm_lite.workbook.outputs import file_without_outputs, without_outputs
 from kcm_lite.workbook.page import Page, UnsavedEdit
 from kcm_lite.workbook.recognition import Notebook
@@ -73,7 +81,9 @@ def _files_of_unreadable(
     path = folder.file_of(chapter)
     files: Files = {}
     with suppress(OSError):
-        if content := path.read_bytes():
+        content = path.read_bytes()
+        # Any damaged notebook can stand for a missing chapter, but its outputs may be private.
+        if content and (path.stem in NOTEBOOKS or b"open_chapter" in content):
             files[f"{LEFT_OUT}/{path.name}.damaged"] = content
     if page and page.chapter == chapter:
         outcome = f"has chapter {chapter} as this kernel last ran it"

@@ -14,7 +14,7 @@ from typing import Any
 from kcm_lite.notebook import places
 from kcm_lite.notebook.chapter import blanks
 from kcm_lite.notebook.chapter.folder import Folder
-from kcm_lite.notebook.downloads import download
+from kcm_lite.notebook.downloads import download, restoring
 from kcm_lite.util.files import replacing, write_file
 from kcm_lite.viz.jupyter import current_shell
 from kcm_lite.workbook import images, loading, transfer
@@ -37,7 +37,8 @@ def load_work(path: str | os.PathLike[str] | None = None) -> None:
     """Load saved chapters into this notebook's folder. None of their code runs.
 
     Save your open notebooks first. A cell that is unedited in the file never replaces an edit. Each
-    notebook that changes is copied to the folder ``replaced-notebooks``.
+    notebook that changes is copied to the folder ``replaced-notebooks``. Your other notebooks in
+    the file are restored too, under another name if that is needed to replace nothing.
 
     Args:
         path: The ZIP file from `download_work` or from *Save my work*, a project, a folder or one
@@ -51,7 +52,7 @@ def load_work(path: str | os.PathLike[str] | None = None) -> None:
         raise WorkError("load_work is for Jupyter. On the site, choose My manager, and then Load.")
     folder = download.reader_folder()
     if path is not None:
-        print(load(transfer.read_work(Path(path).expanduser()), folder))
+        print(load(transfer.read_work(Path(path).expanduser(), with_extras=True), folder))
     elif current_shell() is None:
         raise WorkError('The button needs Jupyter. Pass a path, as in load_work("my-work.zip").')
     else:
@@ -59,7 +60,7 @@ def load_work(path: str | os.PathLike[str] | None = None) -> None:
 
 
 def load(work: SavedWork, folder: Folder) -> str:
-    """Write the chapters that have something new, and return a report."""
+    """Write the notebooks that have something new, and return a report."""
     lines = []
     files: dict[Path, bytes | None] = {}
     readings = list(work.readings())
@@ -94,11 +95,14 @@ def load(work: SavedWork, folder: Folder) -> str:
     lines += work.skipped
     copies = _replace(files, folder.path) if files else None
     lines = [places.named(line, folder.find_cell) for line in lines] + _add_images(folder)
-    if not files:
-        return "\n".join([*lines, f"Nothing has changed, because {folder.path} has every edit."])
     if copies:
         lines.append(f"The replaced files have a copy in {copies}")
-    return "\n".join([*lines, RELOAD])
+    if files:
+        lines.append(RELOAD)
+    restored = restoring.restore(work.extras, folder.path)
+    if not files and not restored:
+        lines.append(f"Nothing has changed, because {folder.path} has every edit.")
+    return "\n".join(lines + restored)
 
 
 def _listed(chapter: int, cell_ids: Iterable[str]) -> str:
@@ -160,7 +164,7 @@ def _show_button(folder: Folder) -> None:
                 path = Path(scratch, Path(file["name"]).name)
                 try:
                     path.write_bytes(file["content"])
-                    text = load(transfer.read_work(path), folder)
+                    text = load(transfer.read_work(path, with_extras=True), folder)
                 except (WorkError, OSError) as error:
                     text = f"Nothing was loaded. {error}"
             style = "line-height: 1.4; white-space: pre-wrap"

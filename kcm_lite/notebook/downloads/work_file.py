@@ -5,18 +5,19 @@ notebooks that have no edit, so the earlier file becomes ``my-work-1.zip``. If t
 an answer, the new file would replace the earlier one.
 """
 
+import re
 import shutil
 import zipfile
 from collections.abc import Sequence
 from itertools import count
-from pathlib import Path, PurePosixPath
+from pathlib import Path, PurePath, PurePosixPath
 
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.downloads import archives
 from kcm_lite.notebook.downloads.saving import LEFT_OUT, Files, Warn
 from kcm_lite.util.files import replacing
 from kcm_lite.workbook import editions, loading, transfer
-from kcm_lite.workbook.cells import CHAPTERS, Json, notebooks_in, unknown_chapters
+from kcm_lite.workbook.cells import CHAPTERS, Json, code_of, notebooks_in, unknown_chapters
 from kcm_lite.workbook.outlines import outline
 from kcm_lite.workbook.outputs import file_without_outputs
 from kcm_lite.workbook.recognition import Reading, has_invented_id, shape_of
@@ -33,24 +34,30 @@ def other_notebooks(folder: Folder) -> list[Path]:
     return [path for path in notebooks_in(folder.path) if path not in known]
 
 
-def extra_notebooks(folder: Path, others: Sequence[Path], room: int, warn: Warn) -> Files:
-    """Return some `other_notebooks` and those that loading has replaced, without outputs.
+def extra_notebooks(
+    folder: Path, others: Sequence[Path], room: int, warn: Warn
+) -> tuple[Files, list[Path]]:
+    """Collect some `other_notebooks` and those that loading has replaced, without outputs.
 
     Args:
         folder: The folder of the reader's notebooks.
         others: The other notebooks.
         room: How many bytes they can have in all. The other notebooks get that room first, and
             then the ones that were replaced most recently.
-        warn: Receives the names of those that are left out.
+        warn: Receives the names of those that are too large or cannot be read.
+
+    Returns:
+        The files, and the notebooks that do not count as the reader's work on the book.
     """
     replaced = [
         path
         for path in sorted((folder / REPLACED).rglob("*"))
         if path.is_file() and ".ipynb_checkpoints" not in path.relative_to(folder).parts
     ]
-    replaced.sort(key=lambda each: _number_of_load(each, folder), reverse=True)
+    replaced.sort(key=number_of_load, reverse=True)
     files: Files = {}
     left_out = []
+    unrelated = []
     for path in *others, *replaced:
         name = path.relative_to(folder).as_posix()
         try:
@@ -58,7 +65,9 @@ def extra_notebooks(folder: Path, others: Sequence[Path], room: int, warn: Warn)
         except OSError as error:
             warn(f"the file lacks {name}, which cannot be read ({error.strerror}).")
             continue
-        if len(content) <= room:
+        if path.suffix == ".ipynb" and not _is_work(content):
+            unrelated.append(path)
+        elif len(content) <= room:
             entry = PurePosixPath(OTHERS if path in others else "", name)
             while str(entry) in files:  # the folder can be an unpacked my-work.zip
                 entry = entry.with_stem(f"{entry.stem}-earlier")
@@ -71,7 +80,14 @@ def extra_notebooks(folder: Path, others: Sequence[Path], room: int, warn: Warn)
             f"to stay within {transfer.MAX_BYTES // 10**6} MB, the file lacks "
             f"{', '.join(left_out)}. Download what you need of those from the file browser."
         )
-    return files
+    return files, unrelated
+
+
+def _is_work(content: bytes) -> bool:
+    """Students hand the file in, so it gets no unrelated notebook, and no damaged one's outputs."""
+    notebook = transfer.decode(content)
+    cells = code_of(notebook) if notebook else []
+    return any(re.search(r"\b(kcm_lite|my_manager)\b", cell.source) for cell in cells)
 
 
 def zipped(files: Files) -> bytes:
@@ -92,8 +108,9 @@ def write(path: Path, content: bytes) -> Path | None:
     return None
 
 
-def _number_of_load(path: Path, folder: Path) -> int:
-    name = path.relative_to(folder / REPLACED).parts[0]
+def number_of_load(path: PurePath) -> int:
+    """Return which load has replaced a notebook, or 0 for any other file."""
+    name = path.parent.name
     return int(name) if name.isdecimal() else 0
 
 

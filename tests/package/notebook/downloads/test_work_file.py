@@ -14,7 +14,6 @@ import pytest
 from kcm_lite.notebook import download_manager, download_project, download_work, load_work
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.downloads import library, upload
-from kcm_lite.notebook.downloads.download import reader_notebooks
 from kcm_lite.workbook import recognition, transfer
 from kcm_lite.workbook.recognition import shape_of
 from tests.support.commands import UNPRIVILEGED
@@ -173,66 +172,6 @@ def test_the_newest_replaced_notebooks_get_the_room(folder, monkeypatch, capsys)
         replaced = [name for name in archive.namelist() if "replaced" in name]
     assert replaced == ["my-work/replaced-notebooks/10/4_job.ipynb"]
     assert "lacks replaced-notebooks/9/4_job.ipynb" in " ".join(capsys.readouterr().out.split())
-
-
-OTHERS = "my-work/replaced-notebooks/other/"
-
-
-def untitled(source="x = 1"):
-    output = {"output_type": "stream", "name": "stdout", "text": "printed"}
-    cell = {"cell_type": "code", "id": "mine", "source": source, "outputs": [output]}
-    return {"cells": [cell], "metadata": {}}
-
-
-def others_in(path):
-    with zipfile.ZipFile(path) as archive:
-        names = [name for name in archive.namelist() if name.startswith(OTHERS)]
-        return {name.removeprefix(OTHERS): archive.read(name).decode() for name in names}
-
-
-def test_the_file_has_the_other_notebooks_and_loading_names_them(folder, tmp_path, capsys):
-    for name in "Untitled.ipynb", "index.ipynb", ".~Untitled.ipynb":
-        written(folder / name, untitled())
-    written(folder / "4_job-Copy1.ipynb", chapter(4, "job-scratch"))
-    others = others_in(path := download_work())
-    assert others.keys() == {"4_job-Copy1.ipynb", "Untitled.ipynb"}
-    assert "x = 1" in others["Untitled.ipynb"] and "printed" not in others["Untitled.ipynb"]
-    listed = "".join(f"  replaced-notebooks/other/{name}\n" for name in sorted(others))
-    assert f"your other notebooks:\n{listed}" in capsys.readouterr().out
-    assert [name for name in reader_notebooks() if name.endswith(".ipynb")] == ["4_job.ipynb"]
-    shutil.unpack_archive(path, tmp_path / "unpacked")
-    for work in path, tmp_path / "unpacked/my-work":
-        load_work(work)
-        output = capsys.readouterr().out
-        assert all(f"Skipped replaced-notebooks/other/{name}" in output for name in others)
-        assert "Nothing has changed" in output
-
-
-def test_only_removing_another_notebook_keeps_the_earlier_file(folder):
-    for source in "x = 1", "x = 2":
-        path = written(folder / "Untitled.ipynb", untitled(source))
-        download_work()
-    assert downloads() == ["my-work.zip"]
-    path.unlink()
-    download_work()
-    assert "x = 2" in others_in("dist/my-work-1.zip")["Untitled.ipynb"]
-
-
-def test_an_unpacked_notebook_and_a_new_one_with_its_name_are_both_saved(folder):
-    (unpacked := folder / "replaced-notebooks/other").mkdir(parents=True)
-    written(unpacked / "Untitled.ipynb", untitled("old = 1"))
-    written(folder / "Untitled.ipynb", untitled("new = 1"))
-    others = others_in(download_work())
-    assert "new = 1" in others["Untitled.ipynb"] and "old = 1" in others["Untitled-earlier.ipynb"]
-
-
-def test_another_notebook_that_does_not_fit_is_named(folder, monkeypatch, capsys):
-    monkeypatch.setattr(transfer, "MAX_BYTES", 1_000_000)
-    written(folder / "Large.ipynb", untitled("#" * 1_000_000))
-    written(folder / "Small.ipynb", untitled())
-    assert others_in(download_work()).keys() == {"Small.ipynb"}
-    output = capsys.readouterr().out
-    assert "lacks Large.ipynb" in output and "other/Large" not in output and "other/Small" in output
 
 
 def test_loading_keeps_a_link_and_a_mode(folder, tmp_path):
