@@ -243,6 +243,7 @@ def _hidden_log_lines(book: Sequence[Cell], cells: Sequence[Cell]) -> list[str]:
         for alias in node.names
         if alias.name == "log" and re.match(r"from (\.|my_manager)", ast.unparse(node))
     }
+    names -= {statement.name for statement in parse(cell)}  # the reader's own logger
     own = _log_calls([cell], names)
     if not own or own <= _log_calls(book, names):
         return []

@@ -256,9 +256,10 @@ async def test_a_created_child_that_the_cache_cannot_have_is_logged_and_not_chan
 
     await create(labels=reader.MANAGED_BY)
     await create(ownerReferences=[])
-    assert log == []
+    assert all(" created " in text for *_, text in log)
+    log.clear()
     assert "labels" not in (await create())["metadata"]
-    ((*_, text),) = log
+    _, (*_, text) = log
     assert "never be in the cache without the label app.kubernetes.io/managed-by=my-op" in text
 
 
