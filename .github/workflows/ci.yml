@@ -15,11 +15,13 @@ jobs:
     strategy:
       fail-fast: false
       matrix: {python: ["3.14", "3.15"]}
+    env:
+      PYTHON: python${{ matrix.python }} # otherwise, make prefers Ubuntu's own python3.14
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with: {node-version: 26}
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with:
           python-version: ${{ matrix.python }}
           cache: pip
@@ -38,8 +40,8 @@ jobs:
       # In a called workflow, the event is the caller's.
       KCM_LITE_ALL_TRIALS: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '1' || '0' }}
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with: {node-version: 26}
       - uses: mamba-org/setup-micromamba@v3
         with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}

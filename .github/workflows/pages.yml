@@ -14,10 +14,10 @@ jobs:
       KCM_LITE_REQUIRE_LIVE_CELLS: "1"
       KCM_LITE_REQUIRE_PROGRAMS: "1"
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with: {node-version: 26}
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with: {python-version: "3.14", cache: pip, cache-dependency-path: "requirements*.txt"}
       - id: pages
         uses: actions/configure-pages@v6

@@ -13,8 +13,8 @@ jobs:
       fail-fast: false
       matrix: {stage: [lint, test, newest, installs, slow, browser]} # browser includes book
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with: {node-version: 26}
       - uses: mamba-org/setup-micromamba@v3
         with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none}
