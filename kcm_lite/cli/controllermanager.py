@@ -318,6 +318,6 @@ def _remote(completed: CompletedConfig, **more: Any) -> tuple[int, str]:
     try:
         from kcm_lite.remote.manager.run import run_manager
     except ImportError as error:
-        text = f"a real API server needs the remote extra ({error.name}): {install_hint('remote')}"
+        text = f"a real API server needs {error.name}; {install_hint('remote')}"
         raise InvalidOptions([Problem(text)]) from None
     return run_manager(completed, **more)

@@ -35,8 +35,6 @@ from kcm_lite.whatif.inputs.overrides import JOBS_SUCCEED, ONE_OFF_PODS_SUCCEED
 from kcm_lite.whatif.inputs.questions import Options
 from kcm_lite.whatif.inputs.reading import read_input
 
-EXTRA = "kcm-lite serve needs the serve extra"
-
 
 def scenario_of(args: argparse.Namespace) -> Scenario:
     """Return the scenario that the command line describes.
@@ -114,7 +112,8 @@ def serve(args: argparse.Namespace, say: Callable[[str], None]) -> None:
 
         from kcm_lite.serve.command import Settings, run
     except ImportError as error:
-        raise BadInput([Problem("", f"{EXTRA} ({error.name}): {install_hint('serve')}")]) from None
+        text = f"serve needs {error.name}; {install_hint('serve')}"
+        raise BadInput([Problem("", text)]) from None
     if args.controllers is None:
         args.controllers = "-*" if args.envtest else "*"
     if args.envtest:

@@ -177,7 +177,7 @@ def _renderer(flag: str) -> Callable[[Run], str]:
     try:
         from kcm_lite.viz.report import page
     except ImportError as error:
-        text = f"--html needs the viz extra ({error.name}): {install_hint('viz')}"
+        text = f"--html needs {error.name}; {install_hint('viz')}"
         raise BadInput([Problem("", text)]) from None
     return lambda r: escape_page(page(r))
 

@@ -68,7 +68,7 @@ def serving_certificate(serving: SecureServingOptions, now: datetime) -> tuple[b
             file.touch(0o600 if file.suffix == ".key" else 0o644)
             file.write_bytes(content)
     except ImportError:
-        text = f"they need the tls extra: {install_hint('tls')}, or pass --tls-cert-file and"
+        text = f"they need cryptography; {install_hint('tls')}, or pass --tls-cert-file and"
         refuse(f"{problem}: {text} --tls-private-key-file, or --secure-port=0", "secure-port")
     except OSError as error:
         refuse(f"{problem}: {os_error(error)}", "cert-dir")
@@ -208,7 +208,7 @@ def load_token_signer(path: str) -> Sign | None:
     try:
         return _signer(blocks)
     except ImportError:
-        refuse(f"signing tokens needs the tls extra: {install_hint('tls')}", SIGNING_KEY_FLAG)
+        refuse(f"signing tokens needs cryptography; {install_hint('tls')}", SIGNING_KEY_FLAG)
     except ValueError as error:
         refuse(f"error reading private key file {path}: {error}", SIGNING_KEY_FLAG)
 

@@ -6,5 +6,5 @@ from kcm_lite.api.custom import cel
 from kcm_lite.util.extras import install_hint
 
 needs_cel = pytest.mark.skipif(
-    not cel.is_installed(), reason=f"cel-expr-python is not installed; run {install_hint('cel')}"
+    not cel.is_installed(), reason=f"cel-expr-python is not installed; {install_hint('cel')}"
 )

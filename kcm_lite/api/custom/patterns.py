@@ -69,7 +69,7 @@ def unavailable_warning() -> str:
         return ""
     return (
         "patterns in CustomResourceDefinitions are not checked, because the RE2 binding"
-        f" (google-re2) is not installed; to check them, run {install_hint('re2')}"
+        f" (google-re2) is not installed; to check them, {install_hint('re2')}"
     )
 
 

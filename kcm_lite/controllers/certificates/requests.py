@@ -25,7 +25,7 @@ type Handle = Callable[[ControlLoop, OpenObject], Awaitable[None]]
 def require_cryptography() -> None:
     """Raise ``ValueError`` with the remedy if the ``tls`` extra is not installed."""
     if find_spec("cryptography") is None:
-        raise ValueError(f"certificates need the tls extra: {install_hint('tls')}")
+        raise ValueError(f"certificates need cryptography; {install_hint('tls')}")
 
 
 def condition_types(csr: OpenObject) -> set[str]:

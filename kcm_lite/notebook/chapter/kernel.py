@@ -450,8 +450,8 @@ def _require_libraries(example: Cell) -> None:
     for name in re.findall(r"(?<![\w.])(\w+)\(", example.source):
         if library := loading.missing_library(name):
             raise CellError(
-                f"{name} needs {library}, which is not installed. Run this command, and then "
-                f"restart the kernel:\n  {install_hint('serve')}"
+                f"{name} needs {library}, which is not installed; {install_hint('serve')}, "
+                "and then restart the kernel."
             )
 
 

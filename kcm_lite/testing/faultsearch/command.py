@@ -235,7 +235,7 @@ def _run_factory(
     try:
         from kcm_lite.testing.faultsearch.external import ExternalRun
     except ModuleNotFoundError as error:
-        error.add_note(f"Testing a command requires the serve extra: {install_hint('serve')}")
+        error.add_note(f"Testing a command needs {error.name}; {install_hint('serve')}")
         raise
     return lambda seed, _, cleanup: ExternalRun(operator, cleanup, seed=seed, **options)
 

@@ -8,11 +8,11 @@ from kcm_lite.util.extras import install_hint
 
 
 def require(function: str, library: str) -> None:
-    """Raise an error with the command that installs a library, if that is missing."""
+    """Raise an error that says how to install a library, if that is missing."""
     try:
         import_module(library)
     except ImportError as error:
-        text = f"{function} needs {library}; to install it, run: {install_hint('viz')}"
+        text = f"{function} needs {library}; {install_hint('viz')}"
         raise ModuleNotFoundError(text, name=library) from error
 
 

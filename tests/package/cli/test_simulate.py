@@ -395,7 +395,7 @@ def test_html_without_the_extra_says_what_to_install(
     page = tmp_path / "o.html"
     code, out, err = call(capsys, write(tmp_path / "web.yaml", pod()), "--html", str(page))
     assert (code, out) == (2, "") and not page.exists()
-    assert "--html needs the viz extra" in err and install_hint("viz") in err
+    assert "--html needs " in err and install_hint("viz") in err
 
 
 def test_long_reports_are_shortened_unless_all_is_asked_for(

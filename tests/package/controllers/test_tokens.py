@@ -414,7 +414,7 @@ def test_without_the_library_the_error_says_what_to_install(key_file: Path) -> N
     program = "import sys; sys.modules['cryptography'] = None; from kcm_lite.cli import main; "
     run = [sys.executable, "-c", f"{program}sys.exit(main({words!r}))"]
     done = subprocess.run(run, capture_output=True, text=True, check=False)
-    assert done.returncode == 1 and "tls extra: pip install" in done.stderr
+    assert done.returncode == 1 and "needs cryptography; install" in done.stderr
 
 
 def test_it_works_with_the_managers_own_rights() -> None:

@@ -29,5 +29,5 @@ def unavailable_warning(what: str = _RULES) -> str:
 def _warning(what: str) -> str:
     return (
         f"kcm-lite skipped {what}, because cel-expr-python is not installed; to check them,"
-        f" run {install_hint('cel')}"
+        f" {install_hint('cel')}"
     )

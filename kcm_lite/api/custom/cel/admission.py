@@ -74,7 +74,7 @@ def evaluate_conditions(
 ) -> Conditions:
     """Evaluate match conditions for the request of an AdmissionReview."""
     if not is_installed():
-        missing = f"its match conditions need cel-expr-python; run {install_hint('cel')}"
+        missing = f"its match conditions need cel-expr-python; {install_hint('cel')}"
         return Conditions(True, unsupported=missing)
     objects = {"object": request["object"], "oldObject": request["oldObject"]}
     variables = {**objects, "request": request, "namespaceObject": None}

@@ -177,7 +177,7 @@ def test_without_cryptography_the_error_names_the_extra(start, monkeypatch):
     cluster, request = start(), csr("a")
     monkeypatch.setitem(sys.modules, "cryptography", None)
     assert "certificate" not in decide(cluster, request)
-    assert any("need the tls extra" in sync.error for sync in cluster.trace.of(SyncEnd))
+    assert any("need cryptography; install" in sync.error for sync in cluster.trace.of(SyncEnd))
 
 
 def test_an_ordinary_simulation_imports_only_the_settings():
