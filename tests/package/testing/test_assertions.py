@@ -402,6 +402,12 @@ def test_a_pod_that_is_pending_on_purpose_converges(manifests, profile, caplog):
     assert "to be strict" in caplog.text
 
 
+def test_a_coming_crash_loop_says_how_to_be_strict(caplog):
+    with cluster_after(web(1, command="sleep 600"), 10) as cluster:
+        assert_converges(cluster, within=60)
+    assert re.search(r"Deployment/web is ready now.*; to be strict, call .*wait", caplog.text)
+
+
 def test_a_placeholder_image_fails_once_its_scheduling_gate_is_removed():
     gated = pod_with({"image": "PLACEHOLDER"}, schedulingGates=[{"name": "example.com/hold"}])
     with new_cluster(gated) as cluster:

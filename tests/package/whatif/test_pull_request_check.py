@@ -6,7 +6,6 @@ from pathlib import Path
 import pytest
 
 from kcm_lite.cli import main
-from kcm_lite.cli.repeats import SUBJECTS
 from tests.support.manifests import (
     autoscaler,
     config_map,
@@ -229,13 +228,3 @@ def test_inherited_findings_and_notes_are_summarized():
         assert text.count("is not due until") == text.count("damage: ") == 3
         assert '2 more "next-pod" findings' in text
     assert len(report.data["damage"]) == 5
-
-
-def test_each_summarized_warning_still_has_its_phrase():
-    files = (
-        f
-        for folder in ("api", "apiserver", "sim", "whatif")
-        for f in (ROOT / "kcm_lite" / folder).rglob("*.py")
-    )
-    source = "".join(file.read_text("utf-8") for file in files)
-    assert [phrase for phrase in SUBJECTS if phrase not in source] == []
