@@ -9,13 +9,13 @@ jobs:
     runs-on: ubuntu-latest
     env:
       MANIFESTS: deploy
-      BASE: ${{ github.event.pull_request.base.sha }}
+      BASE: HEAD^1 # HEAD merges the pull request into its first parent, the target branch
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # the checks also read the base commit
+          fetch-depth: 2 # the checks also read the base commit
           submodules: true
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with: {python-version: "3.14"}
       - run: pip install ./third_party/kcm-lite pytest
       - name: The change breaks nothing

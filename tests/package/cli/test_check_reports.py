@@ -12,7 +12,8 @@ from markdown_it import MarkdownIt
 
 from tests.support.manifests import annotated, config_map, deployment, secret, service
 from tests.support.programs import require
-from tests.support.simulate import container, edited, save, simulate, upgrade
+from tests.support.pullrequest import check_out_merge
+from tests.support.simulate import container, edited, simulate, upgrade
 from tests.support.tools import ROOT
 from tests.support.trials import chosen
 
@@ -151,21 +152,15 @@ PULL_REQUESTS = {
 def test_the_example_workflow_checks_a_pull_request(case, tmp_path):
     old, new, code = PULL_REQUESTS[case]
     example = ROOT / "examples/rollout_check"
-    steps = yaml.safe_load((example / "rollouts.yml").read_text())["jobs"]["dip"]["steps"]
+    job = yaml.safe_load((example / "rollouts.yml").read_text())["jobs"]["dip"]
     if case == "kustomization":
         require("kubectl")
-    for name, raw in old.items():
-        save(name, [raw])
-    identity = "-c", "user.name=test", "-c", "user.email=test@example.com"
-    for words in (["init"], ["add", "."], ["commit", "-m", "first"]):
-        subprocess.run([require("git"), *identity, *words], check=True, capture_output=True)
-    for name, raw in new.items():
-        save(name, [raw])
+    check_out_merge(old, new, {})
     Path("test_rollouts.py").write_text((example / "test_rollouts.py").read_text())
     (summary := tmp_path / "summary").touch()
-    env = {"BASE": "HEAD", "MANIFESTS": "deploy", "RUNNER_TEMP": str(tmp_path / "runner")}
+    env = job["env"] | {"RUNNER_TEMP": str(tmp_path / "runner")}
     env |= {"GITHUB_STEP_SUMMARY": str(summary), "PYTHONPATH": str(ROOT)}
-    script = "\n".join(step["run"] for step in steps if "name" in step)
+    script = "\n".join(step["run"] for step in job["steps"] if "name" in step)
     script = script.replace("kcm-lite ", f'"{sys.executable}" -m kcm_lite ')
     script = script.replace("pytest ", f'"{sys.executable}" -m pytest ')
     done = subprocess.run(["sh", "-ec", script], env=os.environ | env, capture_output=True)
