@@ -49,7 +49,6 @@ HELD_BY = {
 """The packages that another one keeps from their newest release."""
 REASONS = {name: f"{by} limits it" for by, names in HELD_BY.items() for name in names}
 REASONS |= {name: reason for name, (_, reason) in LIMITS.items()}
-REASONS["plotly"] = "the newest release whose small build of plotly.js is on npm"
 ON_INTEL_MAC = 'sys_platform == "darwin" and platform_machine == "x86_64"'
 OLD_PYTHON = 'python_version < "3.15"'
 ON_MAC = f'sys_platform == "darwin" and {OLD_PYTHON}'
@@ -150,10 +149,10 @@ def update() -> None:
             f"The pins must install on the oldest Python, so resolve them on Linux with {OLDEST}: "
             f"make clean-all pins PYTHON=python{OLDEST}"
         )
-    plotly, script = pin_plotly.newest_pair(json.loads(pin_plotly.PIN.read_bytes()))
     limits = [name + limit for name, (limit, _) in LIMITS.items()]
     own = listed_in(OWN_LIST).values()
-    dev = resolve([*DEV, *own], [*limits, f"plotly=={plotly}"])
+    dev = resolve([*DEV, *own], limits)
+    script = pin_plotly.updated(json.loads(pin_plotly.PIN.read_bytes()), dev["plotly"])
     book = resolve([*BOOK, *own], list(dev.values()))
     binder = resolve([*BINDER, *own], list(dev.values()))
     others = [pin for name, pin in dev.items() if name not in OLDER]

@@ -21,7 +21,7 @@ from tests.support.trials import evenly_spaced, trials
 pytestmark = pytest.mark.book
 
 SHARED_BUDGET = 1_980_000
-"""Bytes of all that a page loads besides itself, without compression; 1.5 MB of them draw plots."""
+"""Bytes of all that a page loads besides itself, without compression; 1.4 MB of them draw plots."""
 
 
 def test_on_a_desktop(context: BrowserContext, site: Path, chosen_page: str) -> None:

@@ -84,19 +84,14 @@ def test_a_newer_python_gets_wheels_or_else_advice(status, monkeypatch, capsys):
     assert ("make book PYTHON=python3.14" in capsys.readouterr().err) == bool(status)
 
 
-@pytest.mark.parametrize(
-    ("registry", "plotly", "script"),
-    [
-        ({"small@2": "new"}, "8", {"version": "2", "integrity": "new"}),
-        ({"small@1": "replaced"}, "7", {"version": "1", "integrity": "old"}),
-    ],
-)
-def test_plotly_is_as_new_as_its_script_allows(monkeypatch, registry, plotly, script):
-    wheels = {"plotly": ("8", "2"), "plotly<8": ("7", "1")}
-    monkeypatch.setattr(pin_plotly, "versions_in_wheel", wheels.get)
-    monkeypatch.setattr(pin_plotly, "checksum", registry.get)
-    pin = {"name": "small", "version": "1", "integrity": "old"}
-    assert pin_plotly.newest_pair(pin) == (plotly, pin | script)
+def test_the_script_follows_plotly_and_keeps_a_known_checksum(monkeypatch):
+    monkeypatch.setattr(pin_plotly, "version_in_wheel", lambda requirement: requirement[-1])
+    monkeypatch.setattr(pin_plotly, "checksum", {"js@1": "replaced", "js@2": "new"}.get)
+    pin = {"name": "js", "version": "1", "integrity": "old"}
+    assert pin_plotly.updated(pin, "plotly==1") == pin
+    assert pin_plotly.updated(pin, "plotly==2") == pin | {"version": "2", "integrity": "new"}
+    with pytest.raises(SystemExit, match="npm cannot find js@3"):
+        pin_plotly.updated(pin, "plotly==3")
 
 
 def test_an_added_package_reaches_binder_and_survives_an_update(tmp_path, monkeypatch):
@@ -117,7 +112,7 @@ def test_an_added_package_reaches_binder_and_survives_an_update(tmp_path, monkey
 
     (tmp_path / "plotly.json").write_text("{}")
     monkeypatch.setattr(pin_plotly, "PIN", tmp_path / "plotly.json")
-    monkeypatch.setattr(pin_plotly, "newest_pair", lambda pin: ("1", pin))
+    monkeypatch.setattr(pin_plotly, "updated", lambda pin, requirement: pin)
     with monkeypatch.context() as patch:
         patch.setattr(sys, "platform", "linux")
         patch.setattr(sys, "version_info", (3, 14, 0))

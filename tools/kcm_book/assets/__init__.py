@@ -11,9 +11,8 @@ Pyodide and msgspec's wheel for it, pinned in ``runtime.py``
     site set, the build fails instead.
 CodeMirror, fflate and esbuild, pinned in ``../web/package-lock.json``
     Their absence has the same effect. The cells' code and the finished files are still readable.
-A small build of plotly.js, pinned in ``plotly.json``
-    Without it, plots use the 4.8 MB script from the Python package. ``make pins`` takes the newest
-    Plotly whose script npm has.
+plotly.js, pinned in ``plotly.json``, for its small Cartesian bundle
+    Without it, plots use the 4.7 MB script from the Python package.
 Temml, pinned in ``temml.py``, if a page has a formula
     Without it, Docutils converts the formulas that it can, and the others appear as text.
 

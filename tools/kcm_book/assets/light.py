@@ -54,7 +54,7 @@ def _add_plotly(site: Path) -> None:
     """Put plotly's script beside the page script that loads it."""
     folder = npm.fetch(PLOTLY, site.parent)
     source = (
-        folder / "plotly-cartesian.min.js"
+        folder / "dist/plotly-cartesian.min.js"
         if folder
         else Path(plotly.__file__).parent / "package_data/plotly.min.js"
     )

@@ -1,4 +1,4 @@
-"""Find the newest Plotly whose plotly.js the site can get from npm, for ``make pins``."""
+"""Pin the plotly.js that a version of Plotly uses, for ``make pins``."""
 
 import re
 import subprocess
@@ -12,22 +12,19 @@ from kcm_book.assets import node
 PIN = Path(__file__).with_name("plotly.json")
 
 
-def newest_pair(pinned: dict[str, str]) -> tuple[str, dict[str, str]]:
-    """Return a version of Plotly, and the pin of its plotly.js, given the current pin."""
-    requirement = "plotly"
-    while True:
-        version, script_version = versions_in_wheel(requirement)
-        if script_version == pinned["version"]:
-            return version, pinned  # it keeps its checksum, so the build notices a replaced file
-        package = f"{pinned['name']}@{script_version}"
-        if integrity := checksum(package):
-            return version, pinned | {"version": script_version, "integrity": integrity}
-        print(f"Skipping Plotly {version}, because npm cannot find {package}.")
-        requirement = f"plotly<{version}"
+def updated(pinned: dict[str, str], requirement: str) -> dict[str, str]:
+    """Return the pin of plotly.js for a requirement such as ``plotly==7.3.0``."""
+    version = version_in_wheel(requirement)
+    if version == pinned["version"]:
+        return pinned  # it keeps its checksum, so the build notices a replaced file
+    package = f"{pinned['name']}@{version}"
+    if not (integrity := checksum(package)):
+        sys.exit(f"npm cannot find {package}, so no file was changed.")
+    return pinned | {"version": version, "integrity": integrity}
 
 
-def versions_in_wheel(requirement: str) -> tuple[str, str]:
-    """Return the newest version of Plotly that matches, and the version of its plotly.js."""
+def version_in_wheel(requirement: str) -> str:
+    """Return the version of plotly.js in the wheel of Plotly that matches."""
     with tempfile.TemporaryDirectory() as folder:
         command = [sys.executable, "-m", "pip", "download", "-q", "--disable-pip-version-check"]
         if subprocess.call([*command, "--no-deps", "--dest", folder, requirement]):
@@ -35,7 +32,7 @@ def versions_in_wheel(requirement: str) -> tuple[str, str]:
         (wheel,) = Path(folder).glob("*.whl")
         with zipfile.ZipFile(wheel) as files:
             text = files.read("plotly/offline/_plotlyjs_version.py").decode()
-    return wheel.name.split("-")[1], re.findall(r'"(\d[^"]*)"', text)[0]
+    return str(re.findall(r'"(\d[^"]*)"', text)[0])
 
 
 def checksum(package: str) -> str:
