@@ -260,19 +260,25 @@ def _as_map(raw: Any, line: int) -> Mapping[str, Any]:
     raise Unreadable(f"expected a map, got {type(raw).__name__}", line)
 
 
-def _flatten(document: Document, node: Node, value: _Value) -> Iterator[Document]:
-    """Yield the members of a list kind (``List``, ``PodList``), or the document itself."""
-    raw = document.raw
+def list_items(raw: Mapping[str, Any]) -> tuple[list[Any], dict[str, Any]] | None:
+    """Return the items of a list kind (``List``, ``PodList``), and the fields that they inherit."""
     kind, items = raw.get("kind"), raw.get("items", [] if raw.get("kind") == "List" else ())
     items = [] if items is None else items  # an empty list is sometimes serialized as null
     if not (isinstance(kind, str) and kind.endswith("List") and isinstance(items, list)):
+        return None
+    if kind == "List":
+        return items, {}
+    return items, {"apiVersion": raw.get("apiVersion"), "kind": kind.removesuffix("List")}
+
+
+def _flatten(document: Document, node: Node, value: _Value) -> Iterator[Document]:
+    """Yield the items of a list kind, or the document itself."""
+    if (listed := list_items(document.raw)) is None:
         if node.part.may_exceed(MAX_REQUEST_BYTES):
-            _check_size(raw, value.line, value.lines)
+            _check_size(document.raw, value.line, value.lines)
         yield document
         return
-    inherited = {}
-    if kind != "List":  # items in a typed list can omit apiVersion and kind
-        inherited = {"apiVersion": raw.get("apiVersion"), "kind": kind.removesuffix("List")}
+    items, inherited = listed
     for i, item in enumerate(items):
         line = value.lines.get(id(item), value.line)
         if not isinstance(item, Mapping):
