@@ -20,6 +20,7 @@ class Finding(NamedTuple):
             under the same name. A finding without keys is never excused in this way.
         excuse: Why the finding is not a regression. Empty if it is one.
         reason: Why the user has accepted it, if they have.
+        is_gap: Whether it is an outage that has ended.
     """
 
     name: str
@@ -28,6 +29,7 @@ class Finding(NamedTuple):
     keys: tuple[object, ...] = ()
     excuse: str = ""
     reason: str = ""
+    is_gap: bool = False
 
     @property
     def check(self) -> str:

@@ -341,3 +341,30 @@ def test_a_namespace_in_which_a_chart_repeats_an_object_is_not_the_releases():
     report = upgrade(chart, chart, "--apply-with", "helm")
     found = [o["metadata"]["namespace"] for o in report.data["objects"] if o["kind"] == "Service"]
     assert sorted(found) == ["default", "watched"]
+
+
+RESTART_FIRST = "--do", "restart, kind: Deployment, name: web, at: 10", "--at", "60"
+
+
+@pytest.mark.parametrize("volumes", [[], [{"name": "data", "hostPath": {"path": "/data"}}]])
+def test_an_earlier_or_planned_gap_excuses_no_outage_that_lasts(volumes):
+    workload = pod_spec(deployment(1, **RECREATE), volumes=volumes)
+    old = [workload, service()]
+    report = upgrade(old, [workload, service(selector={"app": "wbe"})], *RESTART_FIRST)
+    assert report.code == 1
+    assert "from 00:10.0 to " in report.err and "from 01:00.0 to the end" in report.err
+    assert upgrade(old, [updated(workload), service()], *RESTART_FIRST).code == 0
+
+
+def test_an_earlier_gap_excuses_no_workload_that_stays_unavailable():
+    workload = deployment(1, **RECREATE)
+    report = upgrade([workload], [container(workload, image="App:")], *RESTART_FIRST)
+    assert checks(report) == ["stuck", "outage"]
+
+
+@pytest.mark.parametrize("length", [(), ("--until", "4m")])
+def test_a_run_can_end_in_a_gap_of_an_old_crash_loop(length):
+    old = [container(deployment(1), command=["sh", "-c", "sleep 45; exit 1"]), service()]
+    report = upgrade(old, [*old, manifest("v1", "ConfigMap")], "--at", "100", *length)
+    assert report.code == 0
+    assert report.data["outages"][0]["periods"][-1][1] is None
