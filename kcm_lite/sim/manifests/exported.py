@@ -65,7 +65,9 @@ def adapted(
         if not isinstance(obj, Inert):
             obj = replace(obj, metadata=replace(obj.metadata, **FRESH))
         if isinstance(obj, Pod) and obj.spec.node_name and obj.spec.node_name not in nodes:
-            lines.append(f"Pod/{obj.metadata.name}: its node {obj.spec.node_name} is not simulated")
+            if not is_pod_terminal(obj):
+                node = obj.spec.node_name
+                lines.append(f"Pod/{obj.metadata.name}: its node {node} is not simulated")
             obj = replace(obj, spec=replace(obj.spec, node_name=""))
         fresh.append(_unbound(obj, lines, has_nodes=has_nodes))
     for noun, count in skipped.items():

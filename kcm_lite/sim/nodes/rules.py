@@ -22,6 +22,7 @@ class FormatRules:
     chance_per_restart: bool = True  # an override's chance applies anew to each restart
     ignores_sigterm: bool = True  # a known command that is process 1 ignores SIGTERM
     grace_period_kills: bool = True  # the grace period limits terminationGrace
+    dump_history: bool = True  # a dump keeps its pods' ages, backoffs and changes by webhooks
 
 
 CURRENT_RULES = FormatRules()

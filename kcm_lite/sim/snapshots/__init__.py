@@ -2,8 +2,9 @@
 
 1. `pods` infers what the dump lacks: its nodes and, for ``simulate``, how its pods fail.
 2. ``manifests/exported.py`` removes what belongs to the other cluster, such as UIDs and finished
-   pods.
-3. `restore` stores the objects with the state that a create request drops.
+   pods. Before that, `jobs` marks the failed pods that a Job's backoff needs.
+3. `restore` stores the objects with the state that a create request drops, and `webhooks` tells it
+   which pods are current although they differ from their template.
 4. `comparison` compares the result with the dump's status, and `pendingpods` finds the pods that
    may only be waiting.
 

@@ -10,7 +10,7 @@ from kcm_lite.sim.diagnosis.workloads import next_runs, workload_outcomes
 from kcm_lite.sim.manifests.acceptances import Ref, ref_to
 from kcm_lite.sim.scenario.run import Run
 from kcm_lite.sim.scenario.steps import Step
-from kcm_lite.sim.snapshots.restore import PROGRAM
+from kcm_lite.sim.snapshots.webhooks import PROGRAM
 from kcm_lite.whatif.findings.changes import changed_objects
 from kcm_lite.whatif.findings.finding import Finding, Found, subject_of
 from kcm_lite.whatif.findings.reruns import rerun

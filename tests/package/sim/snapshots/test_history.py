@@ -1,0 +1,241 @@
+"""What a dump keeps of its past: changes by webhooks, its pods' ages and a Job's backoff."""
+
+import json
+from datetime import datetime
+
+import pytest
+
+from kcm_lite import Cluster, workload
+from tests.support.library import cluster_after, new_cluster
+from tests.support.manifests import (
+    cron_job,
+    daemon_set,
+    deployment,
+    manifest,
+    service,
+    stateful_set,
+)
+from tests.support.simulate import container, simulate, simulate_scenario, upgrade
+
+pytestmark = pytest.mark.usefixtures("in_tmp_path")
+
+DIGEST = "@sha256:" + "ab" * 32
+MODE, ROLE = {"name": "MODE", "value": "a"}, {"name": "ROLE", "value": "b"}
+
+
+def dump_of(cluster):
+    kinds = ("pods", "deploy", "rs", "sts", "ds", "jobs", "cronjobs")
+    return json.loads(json.dumps([obj for kind in kinds for obj in cluster.read_all(kind)]))
+
+
+def dump_after(manifests, seconds, **options):
+    with cluster_after(manifests, seconds, seed=5, **options) as source:
+        return dump_of(source)
+
+
+def of_kind(items, kind):
+    return [item for item in items if item["kind"] == kind]
+
+
+def pod_names(items):
+    return {pod["metadata"]["name"] for pod in of_kind(items, "Pod")}
+
+
+# ---- webhooks
+
+
+def mutated(owner, in_pods, in_template=None):
+    """Return the dump of a workload, with other fields in its pods' and its own container."""
+    fields = {"image": "acme/app:1", "env": [MODE]}
+    *pods, exported = dump_after([container(owner, **fields | in_pods)], 10)
+    return [*pods, container(exported, **fields | (in_template or {}))]
+
+
+def rolls_out(items, **options):
+    with Cluster(**options) as cluster:
+        cluster.apply(items)
+        cluster.run_for(20)
+        return cluster.created("pods") > len(cluster.read_all("pods"))
+
+
+@pytest.fixture(params=[stateful_set(1, "web"), daemon_set("web")], ids=lambda raw: raw["kind"])
+def owner(request):
+    return request.param
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"env": [ROLE, MODE]},
+        {"image": "mirror.example:5000/hub/acme/app:1"},
+        {"image": f"acme/app:1{DIGEST}"},
+        {"image": f"mirror.example/acme/app{DIGEST}"},
+    ],
+)
+def test_a_webhooks_change_starts_no_rollout(owner, change):
+    assert not rolls_out(mutated(owner, change))
+
+
+@pytest.mark.slow
+def test_a_note_names_the_webhook_and_how_to_roll_out_an_edit(owner):
+    items = mutated(owner, {"env": [ROLE, MODE]})
+    report = simulate([*items, service()], "--fail-on", "any")
+    assert report.code == 0
+    assert "a webhook is assumed" in report.out and "remove the object's status" in report.out
+    del items[-1]["status"]
+    assert rolls_out(items)
+    assert "webhook" not in simulate(items).out
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "edit",
+    [
+        {"image": "acme/app:2"},
+        {"image": "other/app:1"},
+        {"image": "acme/app:1@sha256:" + "cd" * 32},
+        {"env": [MODE | {"value": "z"}]},
+        {"args": ["--fast"]},
+    ],
+)
+def test_an_edit_rolls_out_beside_a_webhooks_change(owner, edit):
+    assert rolls_out(mutated(owner, {"env": [ROLE, MODE], "image": f"acme/app:1{DIGEST}"}, edit))
+
+
+def test_version_1_takes_a_webhooks_change_for_an_edit(owner):
+    assert rolls_out(mutated(owner, {"env": [ROLE, MODE]}), profile={"version": 1})
+
+
+# ---- ages
+
+
+def with_ages(days, **spec):
+    """Return a Deployment's dump, whose pods in the order of their names started on these days."""
+    items = dump_after([deployment(len(days), **spec)], 1000)
+    for pod, day in zip(of_kind(items, "Pod"), days, strict=True):
+        pod["status"]["startTime"] = since = f"2026-05-{day:02}T09:00:00Z"
+        for condition in pod["status"]["conditions"]:
+            condition["lastTransitionTime"] = since
+    return items
+
+
+def ages(items, **options):
+    with Cluster(**options) as cluster:
+        cluster.apply(items)
+        created = (pod["metadata"]["creationTimestamp"] for pod in cluster.read_all("pods"))
+        return [
+            (cluster.clock.timestamp() - datetime.fromisoformat(t)).total_seconds() for t in created
+        ]
+
+
+@pytest.mark.parametrize("days", [(28, 1, 25), (1, 28, 25), (1, 25, 28)])
+def test_a_scale_down_removes_the_newest_pod(days):
+    items = with_ages(days)
+    removed = pod_names(items) - pod_names(simulate(items, "--scale", "2").data["objects"])
+    assert removed == {items[days.index(28)]["metadata"]["name"]}
+
+
+def test_ages_differ_as_in_the_dump_except_in_version_1():
+    items = with_ages((1, 3))
+    assert ages(items) == [2 * 86400 + 600, 600]
+    assert ages(items, profile={"version": 1}) == [365 * 86400] * 2
+
+
+@pytest.mark.parametrize(("old", "new"), [(900, 900), (0, 120), (0, 900)])
+def test_ready_pods_are_old_enough_for_min_ready_seconds(old, new):
+    spec = {"progressDeadlineSeconds": 1000}
+    items = with_ages((1, 1), minReadySeconds=old, **spec)
+    report = upgrade(items, [deployment(2, minReadySeconds=new, **spec)], "--fail-on", "any")
+    assert report.code == 0
+    assert "below the minimum" not in report.out
+
+
+# ---- backoff
+
+
+def failing_job(**spec):
+    return workload("Job", "report", command="sleep 1; exit 1", **{"backoffLimit": 4} | spec)
+
+
+def future_of(cluster):
+    """Return in how many seconds the only Job fails, and its final count of failures."""
+    name = cluster.read_all("jobs")[0]["metadata"]["name"]
+    seconds = cluster.wait(f"job/{name}", "Failed")
+    return seconds, cluster.read(f"job/{name}")["status"]["failed"]
+
+
+def assert_continues(source, manager="full"):
+    """Resume a dump that was made just after a failure, and compare it with its own cluster."""
+    with new_cluster([], manager) as resumed:
+        resumed.apply(dump_of(source), resume=True)
+        seconds, failed = future_of(source)
+        assert future_of(resumed) == (pytest.approx(seconds, abs=3), failed)
+
+
+def after_failures(raw, count, **options):
+    cluster = Cluster(seed=5, **options)
+    cluster.apply(raw)
+    while sum(pod["status"]["phase"] == "Failed" for pod in cluster.read_all("pods")) < count:
+        cluster.run_for(1)
+    cluster.run_for(1)
+    return cluster
+
+
+@pytest.mark.parametrize(
+    "raw",
+    [
+        failing_job(),
+        failing_job(
+            backoffLimit=None, backoffLimitPerIndex=4, completionMode="Indexed", completions=1
+        ),
+        cron_job(schedule="1 0 * * *", jobTemplate={"spec": failing_job()["spec"]}),
+    ],
+    ids=["plain", "per index", "scheduled"],
+)
+def test_a_job_continues_its_backoff(raw):
+    assert_continues(after_failures(raw, 3))
+
+
+def test_the_small_manager_continues_the_backoff_too():
+    assert_continues(after_failures(failing_job(), 3), "small")
+
+
+def test_a_success_resets_the_backoff():
+    succeeds = {"match": {"index": 3}, "exit": {"after": 1}}
+    assert_continues(
+        after_failures(failing_job(completions=2), 3, profile={"overrides": [succeeds]})
+    )
+
+
+def test_an_ignored_failure_does_not_count():
+    rule = {"action": "Ignore", "onExitCodes": {"operator": "In", "values": [42]}}
+    ignored = {"match": {"index": 2}, "exit": {"after": 1, "code": 42}}
+    raw = failing_job(podFailurePolicy={"rules": [rule]})
+    assert_continues(after_failures(raw, 3, profile={"overrides": [ignored]}))
+
+
+def test_simulate_continues_the_backoff_under_a_full_quota_except_in_version_1():
+    quota = manifest("v1", "ResourceQuota", spec={"hard": {"pods": "1"}})
+    items = [quota, *dump_of(after_failures(failing_job(), 3))]
+    report = simulate(items)
+    verdict = report.verdict("Job/report")
+    assert (verdict["state"], verdict["failed"]) == ("Failed", 5)
+    assert verdict["secondsInBackoff"] == pytest.approx(40 + 80, abs=2)
+    assert "can be late by one backoff delay" in report.out
+    assert simulate_scenario(*items, until=30, version=1).verdict("Job/report")["failed"] == 5
+
+
+def test_without_resume_a_job_starts_again():
+    with Cluster() as cluster:
+        cluster.apply(dump_of(after_failures(failing_job(), 3)))
+        cluster.run_for(5)
+        assert cluster.read("job/report")["status"]["failed"] == 1
+
+
+def test_failed_pods_need_no_node():
+    items = json.dumps(dump_of(after_failures(failing_job(), 3))).replace('"node-', '"real-')
+    with Cluster() as cluster:
+        applied = cluster.apply(json.loads(items), resume=True)
+        assert "not simulated" not in str(applied)
+        assert future_of(cluster) == (pytest.approx(124, abs=3), 5)
