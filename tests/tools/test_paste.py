@@ -94,7 +94,7 @@ def test_a_removed_container_is_named():
 
 def test_a_controllers_own_scaling_is_no_change():
     found = ask(joined(deployment(1), autoscaler(minReplicas=3)))
-    assert found["changes"] == [] and "(3 desired)" in str(found["verdicts"])
+    assert found["changes"] == [] and "it had 1 of 3" in str(found["verdicts"])
 
 
 def test_the_headline_of_a_failed_upgrade_names_no_flag():
