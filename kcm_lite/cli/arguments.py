@@ -606,7 +606,7 @@ WHAT_IF_OPTIONS: tuple[tuple[str, str, Callable[[str], Any], str], ...] = (
         "PERCENT",
         percentage,
         "probability that an attempt of a Job or CronJob fails, e.g. 30%%; each pod, and each "
-        "restart of a container, fails independently",
+        "restart of a container, fails independently, so one seed can look perfect; try several",
     ),
 )
 """The what-if options, as (flag, metavar, converter, help) tuples."""

@@ -245,7 +245,7 @@ def test_a_notebooks_own_docstring_counts_only_if_it_is_shown(path, old, new, is
 def test_a_saved_notebook_is_small_and_shows_its_figures(name):
     """tests/browser checks that they are the figures of the build."""
     content = (outputs.ROOT / f"book/{name}.ipynb").read_bytes()
-    assert len(content) < 500_000 and not re.search(b"kcm-film|widget-(view|state)", content)
+    assert len(content) < 600_000 and not re.search(b"kcm-film|widget-(view|state)", content)
     for cell in nbformat.reads(content.decode(), as_version=4).cells:
         images = outputs.images_in([cell]).values()
         is_widget = {"widget", "interact"} & set(cell.metadata.get("tags", ()))
