@@ -26,6 +26,7 @@ from kcm_lite.sim.report.history import noted
 from kcm_lite.sim.report.wording import counted
 from kcm_lite.whatif.findings.helmchanges import helm_report
 from kcm_lite.whatif.findings.labels import Labels, abridged, subject_entry
+from kcm_lite.whatif.findings.leftovers import leftovers
 
 KEPT_DEFAULT = (
     "server-side apply keeps the defaulted rollingUpdate, so first release a version that sets "
@@ -64,6 +65,7 @@ def _change(cluster: Cluster, applied: AppliedRelease, every_line: bool) -> Chan
     restarting = dict.fromkeys(ref for ref, entry in entries if entry["restarts"])
     warnings = [
         *_template_warnings(results, labels),
+        *_leftover_warnings(applied, labels),
         *_configuration_warnings(cluster, entries, restarting, labels),
     ]
     facts = [
@@ -141,6 +143,18 @@ def _template_warnings(results: Iterable[Result], labels: Labels) -> Iterator[st
         if why := _keeps_pods(result):
             label = labels.of(ref_of(result))
             yield f"{label} has a new pod template, but its pods are not replaced: {why}"
+
+
+def _leftover_warnings(applied: AppliedRelease, labels: Labels) -> Iterator[str]:
+    if applied.release.helm:  # Helm compares with its own copy of the previous manifests
+        return
+    for manifest, result in zip(applied.release.objects, applied.results, strict=True):
+        if paths := leftovers(manifest, result):
+            yield (
+                f"kubectl apply keeps {labels.listed(paths)} in {labels.of(ref_of(result))}, "
+                "because it removes only what the annotation last-applied-configuration lists; "
+                "to remove anything else, first apply a manifest that still has it"
+            )
 
 
 def _configuration_warnings(

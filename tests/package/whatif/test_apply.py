@@ -23,7 +23,7 @@ from tests.support.manifests import (
     stateful_set,
     widget,
 )
-from tests.support.simulate import container, edited, save, simulate, upgrade
+from tests.support.simulate import container, edited, pod_spec, save, simulate, upgrade
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_tmp_path")]
 
@@ -258,3 +258,54 @@ def test_a_scaled_count_is_lost_if_either_manifest_has_one(new, replicas):
         "scale, replicas: 4, at: 10",
     )
     assert report.object("Deployment", "web")["spec"]["replicas"] == replicas
+
+
+APP = {"name": "c", "image": "app:1"}
+PROXY = {"name": "proxy", "image": "envoy:1"}
+PROBE = {"tcpSocket": {"port": 80}}
+
+
+def export_of(workload, *, is_annotated=False):
+    """Return a workload as the server stores it, with its defaults."""
+    stored = simulate([workload], "--until=1").object(
+        workload["kind"], workload["metadata"]["name"]
+    )
+    del stored["status"]
+    return stored if is_annotated else edited(stored, "metadata", annotations={})
+
+
+def kept(old, new, *options):
+    warnings = upgrade([old], [new], *options).data["changes"][0]["warnings"]
+    return [text.partition(",")[0] for text in warnings]
+
+
+@pytest.mark.parametrize(
+    ("new", "more", "path"),
+    [
+        (deployment(1), {"containers": [APP, PROXY]}, "containers[proxy] in Deployment/web"),
+        (cron_job(), {"initContainers": [PROXY]}, "initContainers[proxy] in CronJob/"),
+        (deployment(1), {"containers": [APP | {"env": [{"name": "A"}]}]}, "containers[c].env[A]"),
+        (daemon_set(), {"containers": [APP | {"livenessProbe": PROBE}]}, "containers[c].liveness"),
+    ],
+)
+def test_the_report_names_what_kubectl_cannot_remove_from_an_export(new, more, path):
+    (warning,) = kept(export_of(pod_spec(new, **more)), new)
+    assert warning.startswith(f"kubectl apply keeps {path}")
+
+
+def test_a_removal_that_works_and_the_servers_defaults_get_no_warning():
+    old = pod_spec(deployment(1), containers=[APP, PROXY])
+    assert kept(old, deployment(1)) == []
+    assert kept(export_of(old, is_annotated=True), deployment(1)) == []
+    assert kept(export_of(old), deployment(1), "--apply-with=helm3") == []
+    env = [{"name": "NODE", "valueFrom": {"fieldRef": {"fieldPath": "spec.nodeName"}}}]
+    full = container(old, env=env, ports=[{"containerPort": 80}], readinessProbe=PROBE)
+    full = pod_spec(full, serviceAccountName="default", volumes=[{"name": "cache"}])
+    export = export_of(container(full, securityContext={}))
+    assert kept(export, container(full, image="app:2")) == []
+
+
+def test_a_rejected_manifest_has_only_its_error():
+    assert (
+        kept(export_of(pod_spec(job(), initContainers=[PROXY])), container(job(), image="b")) == []
+    )

@@ -1,0 +1,47 @@
+"""Find what ``kubectl apply`` has left in a pod spec, although the new manifest omits it.
+
+kubectl removes only what the object's last applied manifest has. If ``kubectl create`` or another
+tool has made the object, there is none, so deleting a container from the manifest does nothing.
+"""
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from kcm_lite.api.codec.serial import to_wire
+from kcm_lite.api.kinds.defaults import default_pod_template
+from kcm_lite.api.meta import Object
+from kcm_lite.apiserver.patch import identity, merge_key
+from kcm_lite.sim.actions.newpods import pod_template
+from kcm_lite.sim.actions.release import Result
+
+
+def leftovers(manifest: object, result: Result) -> list[str]:
+    """Return paths such as ``containers[proxy]`` and ``containers[web].env[DEBUG]``."""
+    desired = pod_template(manifest) if isinstance(manifest, Object) else None
+    stored = pod_template(result.after)
+    if result.error or not desired or not stored:
+        return []
+    paths = _only_in(to_wire(stored.spec), to_wire(default_pod_template(desired).spec))
+    return [path.removeprefix(".") for path in paths]
+
+
+def _only_in(stored: object, desired: object) -> Iterator[str]:
+    if not isinstance(stored, Mapping) or not isinstance(desired, Mapping):
+        return
+    wanted = _parts(desired)
+    for name, part in _parts(stored).items():
+        if name in wanted:
+            yield from (name + path for path in _only_in(part, wanted[name]))
+        elif part != {}:  # an export has empty fields, such as a container's securityContext
+            yield name
+
+
+def _parts(fields: Mapping[str, Any]) -> dict[str, Any]:
+    """Return each field by its path. kubectl merges some lists, so their items count separately."""
+    parts = {}
+    for field, value in fields.items():
+        if isinstance(value, list) and (key := merge_key(field)):
+            parts |= {f".{field}[{identity(item, key)}]": item for item in value}
+        else:
+            parts[f".{field}"] = value
+    return parts
