@@ -92,6 +92,14 @@ def test_a_removed_container_is_named():
     assert found["changes"][-1] == ["Deployment/api: removed container istio-proxy"]
 
 
+def test_a_container_that_kubectl_keeps_is_named():
+    export = edited(WITH_SIDECAR, "metadata", uid="1")
+    found = ask(joined(export), after=joined(pod_spec(export, containers=CONTAINERS[1:])))
+    assert (
+        "kubectl apply keeps containers[istio-proxy] in Deployment/api" in found["changes"][1][-1]
+    )
+
+
 def test_a_controllers_own_scaling_is_no_change():
     found = ask(joined(deployment(1), autoscaler(minReplicas=3)))
     assert found["changes"] == [] and "it had 1 of 3" in str(found["verdicts"])
@@ -134,6 +142,28 @@ def test_the_likeliest_workload_and_container_come_first():
     )
     assert [each["target"] for each in found] == ["deployment/web", "deployment/api", "job/batch"]
     assert found[1]["containers"] == ["app", "istio-proxy"]
+
+
+@pytest.mark.parametrize(
+    ("image", "target", "first"),
+    [
+        ("acme/worker:2", "deployment/worker", "main"),
+        ("docker.io/acme/worker@sha256:1", "deployment/worker", "main"),
+        ("main=acme/worker", "deployment/worker", "main"),
+        ("hub:5000/worker:2", "deployment/worker", "setup"),
+        ("acme/other:2", "deployment/web", "c"),
+        ("", "deployment/web", "c"),
+    ],
+)
+def test_the_images_repository_chooses_the_workload_and_the_container(image, target, first):
+    worker = pod_spec(
+        deployment(1, "worker"),
+        containers=[{"name": "a", "image": "a/worker"}, {"name": "main", "image": "acme/worker:1"}],
+        initContainers=[{"name": "setup", "image": "hub:5000/worker"}],
+    )
+    manifest = joined(deployment(1, image="other/worker:1"), worker)
+    default, _ = json.loads(in_page.workloads(json.dumps({"manifest": manifest, "image": image})))
+    assert (default["target"], default["containers"][0]) == (target, first)
 
 
 @pytest.mark.parametrize(

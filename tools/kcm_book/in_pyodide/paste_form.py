@@ -81,20 +81,29 @@ class Choice(msgspec.Struct):
 def choices(form: Form) -> list[Choice]:
     """Return the workloads of both versions, with the most likely choice first."""
     workloads = {name_of(each, NAMESPACE): each for each in _workloads(form.manifest, form.after)}
-    repository = repository_of(Container(image=form.image.strip()))
+    new = Container(image=form.image.strip().rpartition("=")[2])
     found = []
-    for target, workload in sorted(workloads.items(), key=lambda item: _rank(item[1])):
+    for target, workload in sorted(workloads.items(), key=lambda item: _rank(item[1], new)):
         pod = template_of(workload).spec
         containers = sorted(pod.containers, key=lambda each: each.name in helpers(pod))
         containers += pod.init_containers
-        containers.sort(key=lambda each: repository_of(each) != repository)
+        containers.sort(key=lambda each: repository_of(each) != repository_of(new))
+        containers.sort(key=lambda each: _whole_repository(each) != _whole_repository(new))
         names = [each.name for each in containers]
         found.append(Choice(target, names, isinstance(workload, ROLLING)))
     return [Choice("", []), *found] if form.after.strip() and len(found) > 1 else found
 
 
-def _rank(workload: Workload) -> int:
-    return 0 if isinstance(workload, Deployment) else 1 if isinstance(workload, ROLLING) else 2
+def _rank(workload: Workload, new: Container) -> tuple[bool, int]:
+    pod = template_of(workload).spec
+    repositories = map(_whole_repository, (*pod.containers, *pod.init_containers))
+    kind = 0 if isinstance(workload, Deployment) else 1 if isinstance(workload, ROLLING) else 2
+    return _whole_repository(new) not in repositories, kind
+
+
+def _whole_repository(container: Container) -> str:
+    """Return an image without its tag, its digest and the prefixes that Docker Hub implies."""
+    return re.sub(r"^(docker\.io/)?(library/)?|(:[^:/@]*)?(@.*)?$", "", container.image)
 
 
 def _workloads(*texts: str) -> Iterator[Workload]:
