@@ -97,7 +97,7 @@ def places(search_page):
 
 def search(watched, query):
     watched.page.goto(f"{watched.origin}search.html?q={quote_plus(query)}")
-    watched.page.get_by_text(re.compile("Search finished|did not match any documents")).wait_for()
+    watched.page.get_by_text(re.compile("Search finished|No page matches")).wait_for()
     links = watched.page.locator("#search-results ul.search li > a")
     urls = links.evaluate_all("links => links.map((link) => link.pathname)")
     watched.check()
@@ -171,6 +171,10 @@ def test_a_section_with_that_title_is_first_and_no_place_appears_twice(watched, 
         ("selector", "3_replicaset.html#adopt-and-release"),
         ("quota", "3_replicaset.html#slow-start"),
         ("rollback", "5_deployment.html#revisions"),
+        ("roll back", "5_deployment.html#revisions"),
+        ("undo", "5_deployment.html#revisions"),
+        ("requeue", "1_startup.html#retries-with-backoff"),
+        ("template", "3_replicaset.html#create-and-delete-pods"),
     ],
 )
 def test_a_term_of_the_first_chapters_opens_its_explanation(places, query, first):
@@ -214,6 +218,7 @@ def test_a_name_of_the_small_manager_finds_its_chapter_before_its_entry(ranking,
 
 def test_an_unknown_word_has_no_results(watched):
     assert search(watched, "quuxfrobnicate") == []
+    expect(watched.page.locator("#search-results")).not_to_contain_text("categories")
 
 
 def test_a_name_that_javascript_objects_inherit_is_an_ordinary_word(watched, places):

@@ -222,5 +222,7 @@ if (typeof Search !== "undefined") {
       Search.output.append(item);
     }
     _finishSearch(Search.output.childElementCount);
+    // Sphinx's message asks for more "categories", which the page does not have.
+    if (!Search.output.childElementCount) Search.status.innerText = "No page matches your search. Check the spelling, or try fewer words.";
   };
 }
