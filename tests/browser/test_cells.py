@@ -113,10 +113,9 @@ def shared_cell(shared):
     """The same cell, in a page whose Python keeps running between tests."""
     if CHAPTER not in shared.page.url:
         shared.page.goto(f"{shared.origin}book/{CHAPTER}.html")
-    cell = Cell(shared.page, tagged(CHAPTER, "exercise")[0])
+    cell = Cell(shared.page, starter := tagged(CHAPTER, "exercise")[0])
     yield cell
-    cell.code.fill("")
-    cell.button("Reset").click()
+    cell.code.fill("".join(starter["source"]) + " ")  # Reset would start a new Python
     shared.check()
 
 

@@ -2,7 +2,7 @@
 // sets up those outside the first part, for which web/chapter/ extends the class.
 (() => {
   "use strict";
-  const { addressOf, ask, runner, loadOnTouch, make, makePlot, clear } = window.kcmLive;
+  const { addressOf, ask, retire, runner, loadOnTouch, make, makePlot, clear } = window.kcmLive;
   const { store, cells, listVersions, changedDefinitions } = window.kcmWork;
   const NOT_SAVED = "This browser cannot save your edits. Choose Download the notebook, at the top, before you leave the page.";
   const OUTDATED = "The book's version of this cell has changed since you edited it. "
@@ -22,6 +22,23 @@
       localStorage.removeItem(old);
     } catch { /* storage is blocked */ }
   }
+
+  // The keys of the drafts that Python may have run. Their code can have changed any module, so only
+  // a new Python is sure to be without one that the reader has since reset, here or elsewhere.
+  let used = [];
+  function isInUse(key) {
+    const draft = store.read(key);
+    return draft && !draft.reset;
+  }
+  function retireAfterReset() {
+    if (used.every(isInUse)) return;
+    used = [];
+    retire();
+  }
+  document.addEventListener("kcm-asking", () => {
+    retireAfterReset();
+    used = store.keys("kcm-draft:").filter(isInUse);
+  });
 
   // The markup is the site's own. The reader's run is only data, which the tree inserts as text.
   const TREE = addressOf("live/calls.html");
@@ -136,6 +153,7 @@
 
     showDraftState() {
       const draft = this.#draft;
+      retireAfterReset(); // before the reader can type a new draft
       this.#versionsButton.hidden = !store.versions(this.key).length;
       this.#passButton.hidden = !store.passToRestore(this.key);
       this.#showVersions(false);

@@ -9,6 +9,9 @@
   let worker;
   let count = 0;
   const waiting = new Map();
+  // Whether the next run needs a new Python, and the requests that wait for it.
+  let isRetired = false;
+  const unsent = [];
   // Questions about code, which do not count as runs.
   const queries = new Map();
   // While Python loads, how much of it has been downloaded.
@@ -57,6 +60,7 @@
       else if ("answer" in data) answer(id, data.answer);
       else if ("problem" in data) settle(id, "reject", new Error(data.problem));
       else settle(id, "resolve", data.result);
+      if (unsent.length) send();
       if (("ready" in data || "result" in data) && isIdle()) document.dispatchEvent(new Event("kcm-idle"));
     };
     worker.onerror = () => fail("Python could not be loaded. Check your connection, and try again.");
@@ -90,13 +94,33 @@
 
   // Ends whatever runs; the next run starts a fresh Python, from the browser's cache.
   function stop(reason) {
-    worker?.terminate();
-    worker = undefined;
+    terminate();
+    unsent.length = 0;
     firstStatus = undefined;
     showProgress(undefined);
     for (const id of [...waiting.keys()]) settle(id, "reject", new Error(reason));
-    for (const id of [...queries.keys()]) answer(id, undefined);
     document.dispatchEvent(new CustomEvent("kcm-stopped", { detail: { failed } }));
+  }
+
+  function terminate() {
+    worker?.terminate();
+    worker = undefined;
+    isRetired = false;
+    for (const id of [...queries.keys()]) answer(id, undefined);
+  }
+
+  // The runs that have been sent finish in this Python, and the next one gets a new one.
+  function retire() {
+    isRetired = Boolean(worker);
+  }
+
+  function send() {
+    if (isRetired && navigator.onLine) { // a new Python needs the server
+      if (waiting.size > unsent.length) return;
+      terminate();
+    }
+    if (!worker) start();
+    for (const message of unsent.splice(0)) worker.postMessage(message);
   }
 
   const isIdle = () => Boolean(worker) && percent === undefined && !waiting.size;
@@ -115,11 +139,12 @@
   }
 
   function ask(message, { started, output, progress }) {
-    if (!worker) start();
+    document.dispatchEvent(new Event("kcm-asking"));
     const id = ++count;
     return new Promise((resolve, reject) => {
       waiting.set(id, { resolve, reject, started, output, progress });
-      worker.postMessage({ ...message, id });
+      unsent.push({ ...message, id });
+      send();
     });
   }
 
@@ -187,5 +212,5 @@
     node.replaceChildren();
   }
 
-  window.kcmLive = { addressOf, ask, query, isIdle, load, runner, loadOnTouch, make, makePlot, clear };
+  window.kcmLive = { addressOf, ask, query, isIdle, load, retire, runner, loadOnTouch, make, makePlot, clear };
 })();
