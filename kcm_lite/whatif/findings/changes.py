@@ -153,7 +153,7 @@ def _leftover_warnings(applied: AppliedRelease, labels: Labels) -> Iterator[str]
             yield (
                 f"kubectl apply keeps {labels.listed(paths)} in {labels.of(ref_of(result))}, "
                 "because it removes only what the annotation last-applied-configuration lists; "
-                "to remove anything else, first apply a manifest that still has it"
+                "apply the old version first to update that annotation"
             )
 
 
