@@ -38,7 +38,7 @@ def _only_in(stored: object, desired: object) -> Iterator[str]:
 
 def _parts(fields: Mapping[str, Any]) -> dict[str, Any]:
     """Return each field by its path. kubectl merges some lists, so their items count separately."""
-    parts = {}
+    parts: dict[str, Any] = {}
     for field, value in fields.items():
         if isinstance(value, list) and (key := merge_key(field)):
             parts |= {f".{field}[{identity(item, key)}]": item for item in value}
