@@ -59,7 +59,7 @@ def kernel():
 def with_settings(settings):
     cells = read_cells()
     for name, value in settings.items():
-        assignment = re.compile(rf"^{name} = .*", re.MULTILINE)
+        assignment = re.compile(rf"^{name}(: \w+)? = .*", re.MULTILINE)
         (index,) = (i for i, c in enumerate(cells) if c.module and assignment.search(c.source))
         source = assignment.sub(f"{name} = {value!r}", cells[index].source)
         cells[index] = replace(cells[index], source=source)

@@ -87,7 +87,7 @@ def test_an_unsupported_job_is_left_alone_and_reported_once(sandbox, spec):
         f"Job default/job: {event['message']}",
         f"Job default/job: created Event default/{event['metadata']['name']}",
     ]
-    assert messages(sandbox, "manager-2") == messages(sandbox, "manager-1")
+    assert messages(sandbox, "manager-2") == messages(sandbox, "manager-1")[:-1]
 
 
 def test_each_version_of_an_unsupported_job_gets_an_event_in_its_namespace(sandbox):

@@ -149,7 +149,11 @@ def test_renamed_classes_are_found_and_a_part_that_is_not_recognized_is_left_out
 @pytest.mark.parametrize(
     ("old", "new", "line"),
     [
-        ('= rs["spec"]["replicas"]', '= rs["spec"]["replica"]', 'desired = rs["spec"]["replica"]'),
+        (
+            'd = rs["spec"]["replicas"]',
+            'd = rs["spec"]["replica"]',
+            'desired = rs["spec"]["replica"]',
+        ),
         ("if obj := new or old:", 'if obj := new["x"]:', 'if obj := new["x"]:'),
         ("self.cache = informers[kind].cache", "self.cache = {}[kind]", "self.cache = {}[kind]"),
     ],
