@@ -48,6 +48,7 @@ _FROM_IMPORT = re.compile(
     r"\bfrom[ \t]+kcm_lite\.([\w.]+)[ \t]+import\b[ \t]*"
     r"(\((?:[\w\s,]|#[^\n]*\n)*\)|(?:[\w \t,]|\\\r?\n)*\w)"
 )
+_SHELL_LINE = re.compile(r"^[ \t]*!(?!=).*", re.MULTILINE)
 _COMMENT = re.compile(r"#[^\r\n]*")
 _IMPORTED_NAME = re.compile(r"(\w+)(?:[\s\\]+as[\s\\]+(\w+))?")
 _FULL_PATH = re.compile(r"(?<![\w.])kcm_lite\.([\w.]+)")
@@ -81,6 +82,7 @@ def migrated(notebook: Json) -> Json:
 
 def old_fields(source: str) -> list[tokenize.TokenInfo]:
     """Return each attribute with an old name, also in an f-string, but not in literal text."""
+    source = _SHELL_LINE.sub("", source)
     found = []
     with suppress(tokenize.TokenError, SyntaxError):  # a draft is read as far as it is Python
         for before, token in pairwise(tokenize.generate_tokens(io.StringIO(source).readline)):

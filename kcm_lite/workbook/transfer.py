@@ -39,6 +39,8 @@ REPLACED = "replaced-notebooks"
 """The folder in which loading keeps the notebooks that it replaces."""
 OTHERS = f"{REPLACED}/other"
 """Where ``my-work.zip`` has the reader's other notebooks, so that none counts as a chapter."""
+LEFT_OUT = "left-out"
+"""Where ``my-work.zip`` has a damaged chapter, and the edits that fit no notebook."""
 IGNORED = {"__MACOSX", "_build", "site-packages", "lost+found", REPLACED}
 NOTEBOOK_SUFFIXES = (".ipynb", ".json")
 OTHER_METHODS = {9: "Deflate64", 12: "bzip2", 14: "LZMA", 93: "Zstandard"}
@@ -180,6 +182,13 @@ def read_work(*paths: Path, needed: Collection[int] = (), with_extras: bool = Fa
         if not with_extras
         for name in _others_in(path)
     ]
+    work.skipped += [
+        f"Skipped {LEFT_OUT}/{name.name}, which fits no notebook. To use it, unpack {path.name}."
+        for path in paths
+        if with_extras
+        for name in _entries_in(path)
+        if name.parent.name == LEFT_OUT
+    ]
     if not work.notebooks:
         subject = "This selection" if len(paths) > 1 else paths[0].name or paths[0]
         raise WorkError(
@@ -254,8 +263,14 @@ def _is_extra(name: PurePath) -> bool:
 def _others_in(path: Path) -> Sequence[PurePath]:
     if not zipfile.is_zipfile(path):
         return notebooks_in(path / OTHERS)
+    return list(filter(is_other, _entries_in(path)))
+
+
+def _entries_in(path: Path) -> list[PurePath]:
+    if not zipfile.is_zipfile(path):
+        return []
     with zipfile.ZipFile(path) as archive:
-        return list(filter(is_other, map(PurePath, archive.namelist())))
+        return list(map(PurePath, archive.namelist()))
 
 
 def open_entry(archive: zipfile.ZipFile, entry: zipfile.ZipInfo) -> IO[bytes]:

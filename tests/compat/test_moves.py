@@ -77,6 +77,7 @@ def notebook_of(*sources):
         "image = 'shop:1.0.whole'  # a.whole\r\n(found\r\n  .OLD)",
         "'''\na.whole\n'''.OLD",
         "%time found.OLD\n!ls $HOME\nfound.OLD?",
+        "!echo it's\n(a\n  != found.OLD)",
         "found.OLD\nprint('unfinished.whole",
     ],
 )

@@ -36,6 +36,6 @@ def describe(paths: Sequence[Path], folder: Path) -> list[str]:
         lines.append(f"  and {len(paths) - MAX_NAMES} more")
     return [
         *lines,
-        "The guides and the second part are not included. To keep your edits to such a",
-        "page, open it, and choose File > Download.",
+        "The guides and the second part are not included. Nor are the home page and the",
+        "book's folders. To keep an edited page, open it, and choose File > Download.",
     ]

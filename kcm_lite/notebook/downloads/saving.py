@@ -24,9 +24,7 @@ from kcm_lite.workbook.outputs import file_without_outputs, without_outputs
 from kcm_lite.workbook.page import Page, UnsavedEdit
 from kcm_lite.workbook.recognition import Notebook
 from kcm_lite.workbook.saves import saved_content
-from kcm_lite.workbook.transfer import UNUSED_ANSWERS
-
-LEFT_OUT = "left-out"
+from kcm_lite.workbook.transfer import LEFT_OUT, UNUSED_ANSWERS
 
 type Files = dict[str, bytes]
 type Warn = Callable[[str], None]

@@ -14,7 +14,7 @@ from pathlib import Path, PurePath, PurePosixPath
 
 from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.downloads import archives
-from kcm_lite.notebook.downloads.saving import LEFT_OUT, Files, Warn
+from kcm_lite.notebook.downloads.saving import Files, Warn
 from kcm_lite.util.files import replacing
 from kcm_lite.workbook import editions, loading, transfer
 from kcm_lite.workbook.cells import CHAPTERS, Json, code_of, notebooks_in, unknown_chapters
@@ -22,7 +22,7 @@ from kcm_lite.workbook.outlines import outline
 from kcm_lite.workbook.outputs import file_without_outputs
 from kcm_lite.workbook.recognition import Reading, has_invented_id, shape_of
 from kcm_lite.workbook.saves import saved_content
-from kcm_lite.workbook.transfer import OTHERS, REPLACED, WorkError
+from kcm_lite.workbook.transfer import LEFT_OUT, OTHERS, REPLACED, WorkError
 
 HOME = "index.ipynb"
 """The book's only notebook beside the chapters."""

@@ -14,6 +14,9 @@ from kcm_lite.apiserver.patch import identity, merge_key
 from kcm_lite.sim.actions.newpods import pod_template
 from kcm_lite.sim.actions.release import Result
 
+RESTORED = ".serviceAccountName", ".serviceAccount"
+"""The API server restores each of these from the other, whatever kubectl removes."""
+
 
 def leftovers(manifest: object, result: Result) -> list[str]:
     """Return paths such as ``containers[proxy]`` and ``containers[web].env[DEBUG]``."""
@@ -22,7 +25,7 @@ def leftovers(manifest: object, result: Result) -> list[str]:
     if result.error or not desired or not stored:
         return []
     paths = _only_in(to_wire(stored.spec), to_wire(default_pod_template(desired).spec))
-    return [path.removeprefix(".") for path in paths]
+    return [path.removeprefix(".") for path in paths if path not in RESTORED]
 
 
 def _only_in(stored: object, desired: object) -> Iterator[str]:

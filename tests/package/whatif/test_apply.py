@@ -296,6 +296,7 @@ def test_the_report_names_what_kubectl_cannot_remove_from_an_export(new, more, p
 def test_a_removal_that_works_and_the_servers_defaults_get_no_warning():
     old = pod_spec(deployment(1), containers=[APP, PROXY])
     assert kept(old, deployment(1)) == []
+    assert kept(pod_spec(deployment(1), serviceAccountName="default"), deployment(1)) == []
     assert kept(export_of(old, is_annotated=True), deployment(1)) == []
     assert kept(export_of(old), deployment(1), "--apply-with=helm3") == []
     env = [{"name": "NODE", "valueFrom": {"fieldRef": {"fieldPath": "spec.nodeName"}}}]

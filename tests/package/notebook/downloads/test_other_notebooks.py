@@ -80,11 +80,11 @@ def test_saving_names_a_few_other_files_and_the_rest_of_the_book(folder, capsys)
     download_work()
     output = capsys.readouterr().out
     assert omitted_in(output) == [
-        "z.ipynb",
         "data",
         "helpers.py",
         "job.yaml",
         "k.txt",
+        "l.txt",
         "and 2 more",
     ]
     assert "The guides and the second part are not included." in output
@@ -196,3 +196,9 @@ def test_another_notebook_that_does_not_fit_is_named(folder, monkeypatch, capsys
     assert others_in(download_work()).keys() == {"Small.ipynb"}
     output = capsys.readouterr().out
     assert "lacks Large.ipynb" in output and "  Large" not in output and "  Small" in output
+
+
+def test_loading_names_what_saving_could_not_fit_into_a_notebook(folder, capsys):
+    files = {"my-work/4_job.ipynb": chapter(4), "my-work/left-out/6.ipynb.damaged": b"{"}
+    load_work(zipped(folder / "work.zip", files))
+    assert "Skipped left-out/6.ipynb.damaged, which fits no notebook." in capsys.readouterr().out

@@ -106,6 +106,11 @@ def test_a_resize_hides_no_rollout():
     assert spike(actions=[action]).verdict("Deployment/web")["started"] == 40
 
 
+def test_a_later_rollout_hides_no_lack_of_pods():
+    action = {"at": 400, "do": "setImage", "kind": "Deployment", "name": "web", "image": "app:2"}
+    assert "at worst, it had 2 of 6" in spike(actions=[action]).out
+
+
 def test_a_scale_up_without_room_fails():
     report = spike(ends=False, nodes=1, node={"allocatable": {"cpu": "2"}})
     assert report.code == 1

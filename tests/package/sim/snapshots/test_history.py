@@ -222,7 +222,7 @@ def test_simulate_continues_the_backoff_under_a_full_quota_except_in_version_1()
     verdict = report.verdict("Job/report")
     assert (verdict["state"], verdict["failed"]) == ("Failed", 5)
     assert verdict["secondsInBackoff"] == pytest.approx(40 + 80, abs=2)
-    assert "can be late by one backoff delay" in report.out
+    assert "can then be late by one backoff delay" in report.out
     assert simulate_scenario(*items, until=30, version=1).verdict("Job/report")["failed"] == 5
 
 
