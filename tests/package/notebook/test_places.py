@@ -1,5 +1,7 @@
 """In Jupyter, a message names a cell by its chapter, its section and a definition."""
 
+import linecache
+
 import pytest
 
 from kcm_lite.notebook import places
@@ -23,7 +25,9 @@ SECTION = "<chapter 4, section “Back off after a failure”,"
         ("<chapter 4, cell gone> <chapter 99, cell a>", "<chapter 4, cell gone> <chapter 99, cell"),
     ],
 )
-def test_a_cell_is_named_by_what_jupyter_shows(text, expected):
+def test_a_cell_is_named_by_what_jupyter_shows(text, expected, monkeypatch):
+    # An earlier test in this process may have loaded an edited version, which has other lines.
+    monkeypatch.delitem(linecache.cache, "<chapter 4, cell job-backoff>", raising=False)
     assert expected in places.named(text, Folder(FOLDER).find_cell)
 
 
