@@ -239,3 +239,53 @@ def test_failed_pods_need_no_node():
         applied = cluster.apply(json.loads(items), resume=True)
         assert "not simulated" not in str(applied)
         assert future_of(cluster) == (pytest.approx(124, abs=3), 5)
+
+
+# ---- a CronJob's running Job
+
+
+def with_running_job(policy, seconds=600):
+    """Return the dump of a CronJob that runs every five minutes, and has just started a Job."""
+    template = {"spec": workload("Job", "report", command=f"sleep {seconds}")["spec"]}
+    raw = cron_job(schedule="*/5 * * * *", concurrencyPolicy=policy, jobTemplate=template)
+    # Otherwise, the resumed Job would have the name of the next one.
+    return dump_after([raw], 310, start=datetime(2020, 1, 1))
+
+
+def jobs_after_the_next_run(items, **options):
+    """Return how many of the Jobs are exported ones, and how many are new."""
+    exported = {job["metadata"]["name"] for job in of_kind(items, "Job")}
+    with Cluster(**options) as cluster:
+        cluster.apply(items, resume=True)
+        cluster.run_for(310)
+        names = {job["metadata"]["name"] for job in cluster.read_all("jobs")}
+    return len(names & exported), len(names - exported)
+
+
+@pytest.mark.parametrize(
+    ("policy", "expected"), [("Forbid", (1, 0)), ("Replace", (0, 1)), ("Allow", (1, 1))]
+)
+def test_the_concurrency_policy_applies_to_a_resumed_job(policy, expected):
+    assert jobs_after_the_next_run(with_running_job(policy)) == expected
+
+
+def test_version_1_forgets_the_running_job():
+    assert jobs_after_the_next_run(with_running_job("Forbid"), profile={"version": 1}) == (1, 1)
+
+
+def test_a_cron_job_continues_once_the_resumed_job_has_finished():
+    items = with_running_job("Forbid", seconds=60)
+    assert jobs_after_the_next_run(items) == (1, 1)
+    report = simulate(items, "--until", "20m")
+    assert report.verdict("CronJob/nightly")["skipped"] == 0
+    assert "UnexpectedJob" not in report.out
+
+
+def test_a_job_that_the_dump_lacks_holds_up_nothing():
+    assert jobs_after_the_next_run(of_kind(with_running_job("Forbid"), "CronJob")) == (0, 1)
+
+
+def test_a_job_that_was_created_by_hand_holds_up_nothing():
+    items = with_running_job("Forbid")
+    del of_kind(items, "CronJob")[0]["status"]["active"]
+    assert jobs_after_the_next_run(items) == (1, 1)
