@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from kcm_lite.api.apps import DaemonSet, StatefulSet, template_generation
+from kcm_lite.api.apps import ControllerRevision, DaemonSet, StatefulSet, template_generation
 from kcm_lite.api.codec.serial import to_wire
 from kcm_lite.api.core import Pod, PodSpec
 from kcm_lite.controllers.daemonset.placement import GENERATION_LABEL
@@ -27,7 +27,10 @@ type Program = dict[str, Any]
 def webhook_notes(objects: Sequence[Loaded]) -> Iterator[str]:
     """Name the workloads whose pods are kept, although they differ from their template."""
     pods = grouped((obj for obj in objects if isinstance(obj, Pod)), owner_uid)
+    revised = {owner_uid(obj) for obj in objects if isinstance(obj, ControllerRevision)}
     for owner in (obj for obj in objects if isinstance(obj, StatefulSet | DaemonSet)):
+        if isinstance(owner, StatefulSet) and owner.metadata.uid in revised:
+            continue  # its revisions tell an edit, so nothing is assumed
         own = pods.get(owner.metadata.uid, ())
         if any(has_latest_label(pod, owner) and is_mutated(pod, owner) for pod in own):
             yield (

@@ -103,6 +103,14 @@ def test_an_edit_rolls_out_beside_a_webhooks_change(owner, edit):
     assert rolls_out(mutated(owner, {"env": [ROLE, MODE], "image": f"acme/app:1{DIGEST}"}, edit))
 
 
+def test_a_stateful_sets_exported_revision_tells_an_edit():
+    with cluster_after([container(stateful_set(1, "web"), env=[MODE, ROLE])], 10, seed=5) as source:
+        *pods, exported = dump_of(source)
+        items = [*pods, container(exported, env=[MODE]), *source.read_all("controllerrevisions")]
+    assert rolls_out(items)
+    assert "webhook" not in simulate(items).out
+
+
 def test_version_1_takes_a_webhooks_change_for_an_edit(owner):
     assert rolls_out(mutated(owner, {"env": [ROLE, MODE]}), profile={"version": 1})
 
