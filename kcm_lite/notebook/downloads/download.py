@@ -350,7 +350,7 @@ def _save_work_in_jupyter(path: Path) -> None:
     if cells := folder.unsaved_cells(_open_page(), CHAPTERS, with_plain=True):
         _print_unsaved_cells(folder, cells)
     print("Unless you chose File > Save All first, your latest changes can be missing.")
-    omitted = omissions.other_files(folder.path, files, path) + omitted
+    omitted += omissions.other_files(folder.path, files, path)
     print(*omissions.describe(omitted, folder.path), sep="\n")
     offer(path)
 

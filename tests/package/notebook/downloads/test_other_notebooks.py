@@ -80,11 +80,11 @@ def test_saving_names_a_few_other_files_and_the_rest_of_the_book(folder, capsys)
     download_work()
     output = capsys.readouterr().out
     assert omitted_in(output) == [
+        "z.ipynb",  # first, because a reader most expects a notebook to be saved
         "data",
         "helpers.py",
         "job.yaml",
         "k.txt",
-        "l.txt",
         "and 2 more",
     ]
     assert "The guides and the second part are not included." in output
