@@ -97,6 +97,21 @@ def carry(
     return cells, conflicts
 
 
+def outdated_replacements(edits: Sequence[Edit], target: Edition) -> Iterator[tuple[Edit, Cell]]:
+    """Yield each edit that replaces a definition that has changed since, with that one's cell.
+
+    Such a copy merges without a conflict, although it lacks the book's change.
+    """
+    new = _definitions(assemble(target.cells))
+    for edition in dict.fromkeys(edit.edition for edit in edits):
+        old = _definitions(assemble(edition.cells))
+        for edit in (each for each in edits if each.edition == edition):
+            added = (mine.name for base, mine in _changed_definitions(edit) if not base)
+            for name in ((edit.cell.module, each) for each in added):
+                if name in old and name in new and not _has_same_effect(old[name], new[name]):
+                    yield edit, old[name].cell
+
+
 def _apply(
     edits: Sequence[Edit], start: Sequence[Cell], target: Edition
 ) -> tuple[list[Cell], list[Edit]]:
@@ -148,9 +163,9 @@ def _check_replacements(edits: Sequence[Edit], cells: Sequence[Cell], target: Ed
     for old, new in lost_edits(target.cells, cells):
         if not (edit := by_id.get(old.cell.id)) or new.cell.id not in in_book:
             continue
-        base = parse(replace(edit.cell, source=edit.base))
-        if any(is_same_code(old.text, each.text) for each in base):
-            continue  # the book's earlier text, which a conflict has kept
+        changed = (mine.name for _, mine in _changed_definitions(edit))
+        if not edit.cell.target and old.name not in changed:
+            continue  # a comment, or the book's earlier text, which a conflict has kept
         related = [other for other in edits if other.edition == edit.edition]
         own = _apply(related, edit.edition.cells, edit.edition)[0]
         not_final = [each for each, _ in replacements(own) if each.name == old.name]

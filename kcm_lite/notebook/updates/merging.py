@@ -16,7 +16,7 @@ from dataclasses import dataclass, field, replace
 
 from kcm_lite.notebook.package import toolkit
 from kcm_lite.notebook.updates import lease_guard, lifecycle, trial
-from kcm_lite.workbook.carry import Edit, Obstacle, carry
+from kcm_lite.workbook.carry import Edit, Obstacle, carry, outdated_replacements
 from kcm_lite.workbook.cells import (
     MANAGER_CHAPTERS,
     OPERATOR_CHAPTERS,
@@ -186,11 +186,12 @@ def merged(work: Work, target: Edition, chapters: Sequence[int]) -> Workbook:
         worse = _regression(work, target, carry(edits, target.cells, target)[0], chapters)
         if worse and _regression(work, target, cells, chapters):
             raise Obstacle(worse)
-    for edit in conflicts:
-        if trial.cannot_vouch_for(edit.cell, target.cells):
+    kept = [(edit, edit.cell) for edit in conflicts]
+    for edit, outdated in *kept, *outdated_replacements(edits, target):
+        if trial.cannot_vouch_for(outdated, target.cells):
             raise Obstacle(
-                f"You have edited lines of {edit.cell.filename} that the book has changed too, and "
-                "the code for a real cluster may need that change."
+                f"In {edit.cell.filename}, you have replaced code that the book has changed too, "
+                "and the code for a real cluster may need that change."
             )
     warnings = [
         f"{edit.cell.filename} lacks the book's changes to it, because you have edited the same "
