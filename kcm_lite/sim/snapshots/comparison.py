@@ -13,7 +13,6 @@ from kcm_lite.api.apps import (
     Deployment,
     ReplicaSet,
     StatefulSet,
-    template_generation,
 )
 from kcm_lite.api.batch import Job
 from kcm_lite.api.core import Node, Pod, Taint
@@ -21,11 +20,9 @@ from kcm_lite.api.meta import Object, object_key, replace
 from kcm_lite.api.objects.conditions import is_ready
 from kcm_lite.api.scheduling.taints import tolerated
 from kcm_lite.apiserver.admission import NOT_READY
-from kcm_lite.controllers.daemonset.placement import GENERATION_LABEL
 from kcm_lite.controllers.deployment.status import PROGRESSING
 from kcm_lite.controllers.deployment.templates import find_new_replica_set
 from kcm_lite.reconcile.podutil import is_pod_active
-from kcm_lite.reconcile.revisions import REVISION_LABEL
 from kcm_lite.sim.diagnosis.containers import (
     STARTING_REASONS,
     container_problem,
@@ -39,6 +36,7 @@ from kcm_lite.sim.report.status import has_finished, is_observed, reported_ready
 from kcm_lite.sim.report.verdicts import verdict_of
 from kcm_lite.sim.report.wording import counted, format_taint
 from kcm_lite.sim.snapshots.pendingpods import waiting_pods, why_unschedulable
+from kcm_lite.sim.snapshots.webhooks import has_latest_label
 
 _STUCK_CONDITIONS = ((PROGRESSING, "False"), (REPLICA_FAILURE, "True"))
 _EXPORT_ALL = "export its pods too, with their owners: kubectl get all -o yaml"
@@ -198,15 +196,11 @@ def _why_stuck(obj: Any, pods: list[Pod], waiting: Container[str]) -> str:
 
 def _is_updated(pod: Pod, owner: Object) -> bool:
     """Return whether a pod has its owner's template, whose images the user may have edited."""
-    labels = pod.metadata.labels
-    if isinstance(owner, StatefulSet):
-        has_revision = labels.get(REVISION_LABEL) == owner.status.update_revision
-    elif isinstance(owner, DaemonSet):
-        has_revision = labels.get(GENERATION_LABEL) == str(template_generation(owner))
-    else:
+    if not isinstance(owner, StatefulSet | DaemonSet):
         return owner.metadata.uid in (owner_uid(pod), pod.metadata.uid)
     images = {container.image for container in pod.spec.containers}
-    return has_revision and all(c.image in images for c in owner.spec.template.spec.containers)
+    desired = owner.spec.template.spec.containers
+    return has_latest_label(pod, owner) and all(c.image in images for c in desired)
 
 
 def _health(obj: Any) -> _Health:

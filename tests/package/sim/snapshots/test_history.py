@@ -1,7 +1,7 @@
 """What a dump keeps of its past: changes by webhooks, its pods' ages and a Job's backoff."""
 
 import json
-from datetime import datetime
+from datetime import UTC, datetime
 
 import pytest
 
@@ -257,7 +257,7 @@ def with_running_job(policy, seconds=600):
     template = {"spec": workload("Job", "report", command=f"sleep {seconds}")["spec"]}
     raw = cron_job(schedule="*/5 * * * *", concurrencyPolicy=policy, jobTemplate=template)
     # Otherwise, the resumed Job would have the name of the next one.
-    return dump_after([raw], 310, start=datetime(2020, 1, 1))
+    return dump_after([raw], 310, start=datetime(2020, 1, 1, tzinfo=UTC))
 
 
 def jobs_after_the_next_run(items, **options):
