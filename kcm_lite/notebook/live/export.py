@@ -60,6 +60,7 @@ def _build_in_copy(root: Path, directory: Path) -> tuple[Path, list[str]]:
         for name in FILES:
             shutil.copy(root / name, copy)
         log = _python(copy, "The notebooks cannot be exported", "tools/tangle.py")
+        print(re.sub(r"(?m)^(wrote|removed) .*\n", "", log), end="")  # the rest are warnings
         written = re.findall(r"^wrote (.+)\.py$", log, re.MULTILINE)
         edited = [".".join(Path(path).parts) for path in written]
         _check_saved(copy)
@@ -85,7 +86,8 @@ def check_modules() -> None:
         module = importlib.import_module(".".join(path.with_suffix("").parts))
         source = shipped_source(module)
         for name, line in undefined_globals(compile(source, path, "exec"), vars(module)):
-            cell = [text for text in source.split("\n")[:line] if text.startswith("# %% ")][-1]
+            markers = [text for text in source.split("\n")[:line] if text.startswith("# %% ")]
+            cell = markers[-1] if markers else path.as_posix()  # mini does not mark its cells
             sys.exit(
                 f"{cell.removeprefix('# %% ')}: {name!r} is not defined in {module.__name__}. "
                 "Define or import it in a cell that exports to that module."

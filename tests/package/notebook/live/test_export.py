@@ -1,4 +1,6 @@
-"""Exports that must be rejected. `.ci/check_export.py` installs and runs a successful one."""
+"""Exports of unusual notebooks. `.ci/check_export.py` installs and runs an ordinary one."""
+
+import zipfile
 
 import nbformat
 import pytest
@@ -6,6 +8,8 @@ import pytest
 from kcm_lite.notebook import export_package
 from kcm_lite.notebook.live import SESSION
 from tests.support.notebooks import copy_repository, exported_cell, read
+from tests.support.saved_work import change
+from tests.support.small_chapters import released_notebooks
 
 pytestmark = pytest.mark.slow
 
@@ -44,3 +48,34 @@ def test_an_export_needs_the_repository(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     with pytest.raises(RuntimeError, match="not inside a copy of the kcm-lite repository"):
         export_package()
+
+
+def test_an_undefined_name_in_the_small_manager_is_named(clone):
+    change(clone / "book", "await asyncio.sleep(RETRY_PERIOD)", "await asyncio.sleep(PERIOD)")
+    with pytest.raises(RuntimeError, match=r"mini/leaderelection.py: 'PERIOD' is not defined"):
+        export_package()
+
+
+def exported_module(clone, name):
+    with zipfile.ZipFile(export_package(clone / "wheels")) as wheel:
+        return wheel.read(f"kcm_lite/mini/{name}.py").decode()
+
+
+@pytest.fixture
+def loaded(clone):
+    """A book in which loading has put some chapters of 0.18.0 among the current ones."""
+    names = "1_startup.ipynb", "2_options_to_config.ipynb", "6_expectations.ipynb"
+    return released_notebooks(clone / "book", *names, release="1caf1981")
+
+
+def test_the_edits_of_older_chapters_are_merged(clone, loaded, capsys):
+    change(loaded, "LEASE_DURATION = 15", "LEASE_DURATION = 20")
+    assert "LEASE_DURATION = 20" in exported_module(clone, "leaderelection")
+    assert "Edited modules:\n  kcm_lite.mini.leaderelection\nWrote" in capsys.readouterr().out
+
+
+def test_an_edit_that_does_not_fit_is_exported_with_a_warning(clone, loaded, capsys):
+    first = loaded / "1_startup.ipynb"  # the current appendix has this string too
+    first.write_bytes(first.read_bytes().replace(b"Acquiring the Lease", b"Taking the Lease"))
+    assert "Taking the Lease" in exported_module(clone, "leaderelection")
+    assert "Warning: this download is your earlier edition" in capsys.readouterr().out
