@@ -34,10 +34,10 @@ class CronRuns:
         created: The number of Jobs that the controller created.
         reasons: Why runs were skipped.
         never_started: The number of pods that were deleted while Pending, or are long overdue.
-        overdue: The UIDs of the Jobs that are old enough to have running pods.
+        overdue: The UIDs of the scheduled Jobs that are old enough to have running pods.
         retried: The UIDs of the Jobs with a pod that failed or restarted. Pods that were deleted
             or disrupted do not count.
-        replaced: The UIDs of the Jobs that were replaced before they finished.
+        replaced: The UIDs of the scheduled Jobs that were replaced before they finished.
         deleted: The UIDs of the Jobs that no longer exist.
         jobs: The last state of each of its Jobs, by UID.
     """
@@ -63,6 +63,7 @@ def cron_runs(cluster: Engine, start: datetime, end: float) -> dict[str, CronRun
     out: dict[str, CronRuns] = {}
     schedules: dict[str, tuple[str, float]] = {}  # each CronJob's current one, and since when
     of_job: dict[str, CronRuns] = {}
+    scheduled: set[str] = set()  # a dump's Job starts again, so its times say nothing
     pending: dict[str, tuple[CronRuns, float]] = {}  # by pod, with the time of its creation
     for w, obj in accepted_writes(cluster.trace):
         uid, owner = obj.metadata.uid, owner_uid(obj)
@@ -77,11 +78,14 @@ def cron_runs(cluster: Engine, start: datetime, end: float) -> dict[str, CronRun
             out[owner].jobs[uid] = obj
             if w.new is None:
                 out[owner].deleted.add(uid)
-            if (w.verb, w.agent) == ("delete", AGENT) and not is_job_finished(obj):
+            is_replaced = (w.verb, w.agent) == ("delete", AGENT) and not is_job_finished(obj)
+            if is_replaced and uid in scheduled:
                 out[owner].replaced.add(uid)
             if w.old is None:
                 of_job[uid] = out[owner]
-                out[owner].created += w.agent == AGENT
+            if w.old is None and w.agent == AGENT:
+                scheduled.add(uid)
+                out[owner].created += 1
                 if w.t <= end - START_TIME:
                     out[owner].overdue.add(uid)
         elif isinstance(obj, Pod) and owner in of_job:

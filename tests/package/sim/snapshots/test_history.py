@@ -297,3 +297,28 @@ def test_a_job_that_was_created_by_hand_holds_up_nothing():
     items = with_running_job("Forbid")
     del of_kind(items, "CronJob")[0]["status"]["active"]
     assert jobs_after_the_next_run(items) == (1, 1)
+
+
+def hourly(policy, seconds):
+    """Return a CronJob and its dump, whose Job starts again 15 minutes before the next is due."""
+    template = {"spec": workload("Job", "report", command=f"sleep {seconds}")["spec"]}
+    raw = cron_job(schedule="15 * * * *", concurrencyPolicy=policy, jobTemplate=template)
+    return raw, dump_after([raw], 1000, start=datetime(2020, 1, 1, tzinfo=UTC))
+
+
+@pytest.mark.parametrize("policy", ["Forbid", "Replace", "Allow"])
+def test_a_resumed_job_that_meets_the_next_run_is_no_finding(policy):
+    raw, items = hourly(policy, 1200)
+    assert upgrade(items, [raw], "--fail-on", "any").code == 0
+    assert simulate(items, "--fail-on", "any").code == 3
+
+
+def test_jobs_that_are_always_replaced_are_still_found():
+    _, items = hourly("Replace", 4000)
+    assert "each Job is replaced" in simulate(items, "--until", "3h").out
+
+
+def test_a_resumed_job_without_its_node_does_not_hold_up_its_cron_job():
+    items = [item for item in hourly("Allow", 1200)[1] if item["kind"] != "Pod"]
+    of_kind(items, "Job")[0]["spec"]["template"]["spec"]["nodeSelector"] = {"pool": "batch"}
+    assert simulate(items, "--until", "10m").verdict("CronJob/nightly")["heldUpBy"] == []
