@@ -1,6 +1,6 @@
 """Find and read the folder in which the reader keeps their notebooks.
 
-Chapters, checks and downloads all get the reader's package from `Folder._work`. Each chapter is its
+Chapters, checks and downloads all get the reader's package from `Folder.work`. Each chapter is its
 saved file plus the cells that have run since. If the folder lacks that file, the chapter comes from
 the book's edition, and never from a clone's notebook, which someone may have edited.
 """
@@ -131,7 +131,7 @@ class Folder:
 
     def for_run(self, page: Page, position: str) -> Workbook:
         """Return the workbook on which a cell of the open chapter runs."""
-        work, edition_of = self._work(page, chapters_up_to(page.chapter)[:-1])
+        work, edition_of = self.work(page, chapters_up_to(page.chapter)[:-1])
         is_download = any(cell.id == position and "download" in cell.tags for cell in page.cells)
         return merging.for_run(work, edition_of[page.chapter], page.chapter, is_download)
 
@@ -139,7 +139,7 @@ class Folder:
         self, page: Page | None, chapters: Sequence[int], own_edition: bool = False
     ) -> Workbook:
         """Return the workbook for a download of some chapters, with the edits that have run."""
-        work, _ = self._work(page, chapters)
+        work, _ = self.work(page, chapters)
         return merging.for_download(work, chapters, own_edition)
 
     def unsaved_cells(
@@ -154,7 +154,7 @@ class Folder:
             found += [Cell(chapter, edit.id, edit.source) for edit in edits]
         return found
 
-    def _work(
+    def work(
         self, page: Page | None, chapters: Sequence[int]
     ) -> tuple[merging.Work, dict[int, Edition]]:
         """Read the cells of all chapters. The open page has just followed its own file.

@@ -188,7 +188,7 @@ def merged(work: Work, target: Edition, chapters: Sequence[int]) -> Workbook:
             raise Obstacle(worse)
     kept = [(edit, edit.cell) for edit in conflicts]
     for edit, outdated in *kept, *outdated_replacements(edits, target):
-        if trial.cannot_vouch_for(outdated, target.cells):
+        if SHIPPED_CHAPTERS in chapters and trial.cannot_vouch_for(outdated, target.cells):
             raise Obstacle(
                 f"In {edit.cell.filename}, you have replaced code that the book has changed too, "
                 "and the code for a real cluster may need that change."

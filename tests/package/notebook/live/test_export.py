@@ -70,6 +70,7 @@ def loaded(clone):
 
 def test_the_edits_of_older_chapters_are_merged(clone, loaded, capsys):
     change(loaded, "LEASE_DURATION = 15", "LEASE_DURATION = 20")
+    change(loaded, "raise NotImplementedError", "return False")  # the wheel has no answers
     assert "LEASE_DURATION = 20" in exported_module(clone, "leaderelection")
     assert "Edited modules:\n  kcm_lite.mini.leaderelection\nWrote" in capsys.readouterr().out
 
