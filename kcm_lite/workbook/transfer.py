@@ -63,7 +63,7 @@ class SavedWork:
         notebooks: The content of each chapter, by its number.
         unused_answers: The answers that give way to the book's version, by function.
         skipped: A message for each notebook that is not one of these chapters.
-        extras: The files of the notebooks below `REPLACED`, by their paths, if they were read.
+        extras: The files of the other notebooks, by their paths below `REPLACED`, if they were read.
     """
 
     notebooks: dict[int, Json] = field(default_factory=dict)
@@ -149,6 +149,10 @@ def read_work(*paths: Path, needed: Collection[int] = (), with_extras: bool = Fa
         if notebook is None and is_wanted:
             raise WorkError(f"{name} is damaged or incomplete. Save or download it again.")
         chapter = chapter_of(notebook, name.stem) if notebook else None
+        is_own = notebook and notebook["cells"] and chapter is None
+        if with_extras and is_own and str(name) in chosen:  # the reader has rescued it from Binder
+            work.extras[OTHERS / name.with_suffix(".ipynb")] = content
+            continue
         if notebook is None or chapter is None:
             work.skipped.append(f"Skipped {name}, which is not a chapter.")
             continue
@@ -189,7 +193,7 @@ def read_work(*paths: Path, needed: Collection[int] = (), with_extras: bool = Fa
         for name in _entries_in(path)
         if name.parent.name == LEFT_OUT
     ]
-    if not work.notebooks:
+    if not work.notebooks and not work.extras:
         subject = "This selection" if len(paths) > 1 else paths[0].name or paths[0]
         raise WorkError(
             f"{subject} has no chapter of the book's first part. Use the file from "

@@ -42,11 +42,11 @@ def load_work(path: str | os.PathLike[str] | None = None) -> None:
 
     Args:
         path: The ZIP file from `download_work` or from *Save my work*, a project, a folder or one
-            notebook. Without a path, a button lets you choose a file on your computer.
+            notebook, which can be your own. Without a path, a button lets you choose a file.
 
     Raises:
         ValueError: The file is damaged, is over 50 MB unpacked, is from a later release, has no
-            chapter, or has two versions of one. Or the folder is read-only. Nothing has changed.
+            work, or has two versions of a chapter. Or the folder is read-only. Nothing has changed.
     """
     if sys.platform == "emscripten":
         raise WorkError("load_work is for Jupyter. On the site, choose My manager, and then Load.")

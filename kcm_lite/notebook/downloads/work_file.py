@@ -26,6 +26,13 @@ from kcm_lite.workbook.transfer import LEFT_OUT, OTHERS, REPLACED, WorkError
 
 HOME = "index.ipynb"
 """The book's only notebook beside the chapters."""
+USES_THE_BOOK = re.compile(
+    r"""
+    \b(kcm_lite|my_manager)\b
+    | (^|[!|&;]) [ \t]* ([\w.~/-]*/)? kcm-lite [ \t]+ [-a-z]  # the command, but no other path
+    """,
+    re.MULTILINE | re.VERBOSE,
+)
 
 
 def other_notebooks(folder: Folder) -> list[Path]:
@@ -87,7 +94,7 @@ def _is_work(content: bytes) -> bool:
     """Students hand the file in, so it gets no unrelated notebook, and no damaged one's outputs."""
     notebook = transfer.decode(content)
     cells = code_of(notebook) if notebook else []
-    return any(re.search(r"\b(kcm_lite|my_manager)\b", cell.source) for cell in cells)
+    return any(USES_THE_BOOK.search(cell.source) for cell in cells)
 
 
 def zipped(files: Files) -> bytes:
