@@ -47,8 +47,8 @@ def edit(folder, name, old, new):
     path.write_text(text.replace(old, new) if old else f"{text}\n{new}\n")
 
 
-def run_tests(folder, selection):
-    command = [sys.executable, "-m", "pytest", "tests/test_operator.py", "-k", selection]
+def run_tests(folder, selection, file="tests/test_operator.py"):
+    command = [sys.executable, "-m", "pytest", file, "-k", selection]
     env = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST")}
     result = subprocess.run(command, cwd=folder, env=env, capture_output=True, text=True)
     return result.returncode, result.stdout + result.stderr
@@ -621,3 +621,19 @@ def test_the_guides_recipes_and_a_cluster_scoped_kind_pass_unchanged(folder):
     edit(folder, RBAC, "[apps]\n  resources: [deployments]", "[batch]\n  resources: [jobs]")
     status, output = run_tests(folder, trials("not no_crash", full=""))
     assert status == 0 and " 1 warning " in output and "sets no number" in output, output
+
+
+def test_a_website_that_is_not_ready_shows_its_condition_and_not_the_lease(folder):
+    edit(folder, CODE, '"name": "server",', '"name": "server", "command": ["false"],')
+    status, output = run_tests(folder, "becomes_ready", "tests/test_website.py")
+    assert status == 1 and re.search(r"Ready condition is .*'RollingOut'", output), output
+    assert "patched Deployment" in output and not re.search(r"\b[Ll]eases?\b", output), output
+
+
+def test_a_worker_that_does_not_log_is_named_with_a_remedy_that_works(folder):
+    workers = "my_manager/controller.py"
+    edit(folder, workers, 'log.debug("Syncing %s", SYNCING.get())', "pass  # no log")
+    status, output = run_tests(folder, "it_settles")
+    assert status == 1 and "your own `worker` does not log" in output, output
+    edit(folder, workers, "pass  # no log", re.search(r"`(log\.debug.*)`", output)[1])
+    assert run_tests(folder, "it_settles")[0] == 0
