@@ -13,7 +13,7 @@ from typing import Any
 from kcm_lite.notebook.plotmarks import ROW, Marks, annotate, label_spans
 from kcm_lite.util.values import plain, plain_arguments
 from kcm_lite.viz.figures import COLOURS, SETS, Figure
-from kcm_lite.viz.jupyter import HEIGHT, current_shell
+from kcm_lite.viz.jupyter import CONFIG, HEIGHT, current_shell
 from kcm_lite.viz.parts import Json, bars
 from kcm_lite.viz.show import WIDTH, captioned
 from kcm_lite.viz.workloads.output import require
@@ -164,7 +164,7 @@ class Plot:
     def show(self) -> None:
         """Display the plot in a notebook or on the site. From a script, it opens in a browser."""
         if renderer is _show_in_jupyter and current_shell() is None and _has_plotly_renderer():
-            self._with_caption("show").show()
+            self._with_caption("show").show(config=CONFIG)
         else:
             renderer(self.figure, self.caption)
 
@@ -172,6 +172,7 @@ class Plot:
 
     def write_html(self, file: str | Path, **options: Any) -> None:
         """Save the plot and its caption as a page. The options are those of Plotly's method."""
+        options["config"] = CONFIG | (options.get("config") or {})
         self._with_caption("write_html").write_html(file, **options)
 
     def write_image(self, file: str | Path, **options: Any) -> None:

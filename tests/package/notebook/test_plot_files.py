@@ -23,7 +23,7 @@ def plot(monkeypatch):
 def opened(monkeypatch):
     """The figures that Plotly would have opened in a browser."""
     figures = []
-    monkeypatch.setattr(pio, "show", figures.append)
+    monkeypatch.setattr(pio, "show", lambda figure, **options: figures.append(figure))
     monkeypatch.setattr(pio.renderers, "default", "browser")
     return figures
 
@@ -38,6 +38,20 @@ def test_a_page_has_the_caption_and_leaves_the_plot_unchanged(plot, tmp_path):
     plot.write_html(tmp_path / "plot.html", include_plotlyjs=False)
     page = (tmp_path / "plot.html").read_text("utf-8")
     assert CAPTION in page and len(page) < 100_000 and plot.figure == before
+
+
+@pytest.mark.parametrize("config", [None, {"scrollZoom": True}])
+def test_a_page_has_no_button_that_uploads_the_plot(plot, tmp_path, config):
+    plot.write_html(tmp_path / "plot.html", include_plotlyjs=False, config=config)
+    page = (tmp_path / "plot.html").read_text("utf-8")
+    assert '"showSendToCloud": false' in page and ("scrollZoom" in page) == bool(config)
+
+
+def test_show_has_no_button_that_uploads_the_plot(plot, opened, monkeypatch):
+    calls = []
+    monkeypatch.setattr(pio, "show", lambda figure, **options: calls.append(options))
+    plot.show()
+    assert calls[0]["config"]["showSendToCloud"] is False
 
 
 def test_an_image_has_the_caption_as_wrapped_text(plot, monkeypatch):
