@@ -111,7 +111,18 @@ def test_a_later_rollout_hides_no_lack_of_pods():
     assert "at worst, it had 2 of 6" in spike(actions=[action]).out
 
 
+def test_no_rollout_counts_as_a_lack_of_autoscaled_pods():
+    def lack(*times):
+        action = {"do": "setImage", "kind": "Deployment", "name": "web"}
+        actions = [action | {"at": t, "image": f"app:{t}"} for t in times]
+        lines = spike(ends=False, until="15m", actions=actions).verdict("Deployment/web")["text"]
+        return next(line for line in lines if "while autoscaled" in line)
+
+    assert lack() == lack(400) == lack(400, 600)
+
+
 def test_a_scale_up_without_room_fails():
     report = spike(ends=False, nodes=1, node={"allocatable": {"cpu": "2"}})
+    assert "while autoscaled, it lacked" in report.out
     assert report.code == 1
     assert "Insufficient cpu" in report.err
