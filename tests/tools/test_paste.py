@@ -5,6 +5,7 @@ import json
 import pytest
 
 from kcm_book.in_pyodide import in_page, paste_form
+from tests.support.dumps import dump_after
 from tests.support.manifests import autoscaler, deployment, job, stateful_set
 from tests.support.simulate import edited, pod_spec
 from tests.support.tools import ROOT
@@ -30,6 +31,12 @@ def ask(manifest, **fields):
 @pytest.fixture(autouse=True)
 def elsewhere(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)  # the manifest becomes a file there
+
+
+def test_the_verdict_on_an_unsettled_dump_starts_with_its_assumption():
+    items = dump_after([deployment(2)], 30, profile={"neverReady": True})
+    ((line, *_),) = ask(joined(*items))["verdicts"]
+    assert line.startswith("Assuming that its 2 unready pods start like new ones, Deployment/web")
 
 
 def test_a_before_and_an_after_are_an_upgrade():

@@ -8,9 +8,9 @@
 4. `comparison` compares the result with the dump's status, and `pendingpods` finds the pods that
    may only be waiting.
 
-``simulate`` always resumes a dump, and ``whatif/findings/resumed.py`` judges the differences. For
-``Cluster.apply``, `dumps` decides whether it resumes, and fits the dump to the cluster's own nodes
-and objects.
+``simulate`` always resumes a dump, and ``whatif/findings/resumed.py`` judges the differences.
+``premises.py``, beside it, says what a verdict assumes. For ``Cluster.apply``, `dumps` decides
+whether it resumes, and fits the dump to the cluster's own nodes and objects.
 
 ``tests/package/sim/snapshots/test_round_trips.py`` exports seeded runs, and loads them again.
 Unless a dump looks healthy, it must reach the outcome of its original run, or get a note.
