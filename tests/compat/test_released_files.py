@@ -50,7 +50,7 @@ def test_a_released_scenario_holds_once_it_names_version_1(name: str) -> None:
 @pytest.mark.parametrize("arguments", WRITTEN)
 def test_json_has_what_it_had(arguments: str) -> None:
     data = written(arguments)
-    assert data["version"] == 1
+    assert data["version"] == 2  # which differs from 1 only for autoscaled workloads
     released = set(RELEASED["json"][arguments])
     if not data["not_simulated"]:  # of what was not, the list may be empty now
         released = {part for part in released if not part.startswith("not_simulated[]")}
