@@ -1,10 +1,21 @@
 """``--fail-on regression``: what a change breaks, as opposed to what every restart does."""
 
 import copy
+import re
+from pathlib import Path
 
 import pytest
 
-from tests.support.manifests import cron_job, deployment, job, manifest, service, stateful_set
+from tests.support.manifests import (
+    config_map,
+    cron_job,
+    deployment,
+    helm_hook,
+    job,
+    manifest,
+    service,
+    stateful_set,
+)
 from tests.support.simulate import container, edited, pod_spec, simulate, upgrade
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_tmp_path")]
@@ -368,3 +379,88 @@ def test_a_run_can_end_in_a_gap_of_an_old_crash_loop(length):
     report = upgrade(old, [*old, manifest("v1", "ConfigMap")], "--at", "100", *length)
     assert report.code == 0
     assert report.data["outages"][0]["periods"][-1][1] is None
+
+
+# ---- the length of a gap
+
+
+def starting_in(seconds, workload):
+    probe = {"tcpSocket": {"port": 80}, "initialDelaySeconds": seconds}
+    return [container(workload, readinessProbe=probe), service()]
+
+
+ALONE = stateful_set(1, "web")
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "code"),
+    [(10, 500, 1), (10, 90, 1), (10, 60, 0), (100, 190, 0), (100, 220, 1), (500, 10, 0)],
+)
+def test_a_gap_fails_if_it_is_twice_as_long_and_a_minute_longer(old, new, code):
+    report = upgrade(starting_in(old, ALONE), starting_in(new, ALONE))
+    assert (report.code, checks(report)) == (code, ["outage"] * 2 * code)
+    lengths = re.findall(r"longest gap: (\S+) s; in the old version: (\S+) s", report.out)
+    assert [tuple(map(float, pair)) for pair in lengths] == [pytest.approx((new, old), abs=10)] * 2
+
+
+def test_the_summary_names_a_longer_gap_once():
+    upgrade(starting_in(10, ALONE), starting_in(60, ALONE), "--markdown", "out.md")
+    assert Path("out.md").read_text("utf-8").count("had no ready endpoint") == 1
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        ("--ready", "300"),
+        ("--start", "200", "--apply-with", "helm"),
+        ("--ready", "1..500", "--seed", "1"),
+        ("--ready", "1..500", "--seed", "2", "--apply-with", "helm"),
+        ("--ready", "1..5000", "--seed", "1"),
+        ("--ready", "1..500", "--seed", "3", "--until", "400"),  # the old gap lasts to the end
+    ],
+    ids=" ".join,
+)
+def test_a_delay_that_an_option_adds_is_no_regression(options):
+    hook = helm_hook(job(), "pre-upgrade") if "helm" in options else config_map()
+    report = upgrade([ALONE, service(), hook], [updated(ALONE), service(), hook], *options)
+    assert (report.code, "the old version has it too" in report.out) == (0, True)
+
+
+def test_such_a_delay_hides_no_gap_that_is_much_longer():
+    assert upgrade(starting_in(10, ALONE), starting_in(500, ALONE), "--start", "30").code == 1
+
+
+def test_a_pod_that_waits_for_min_ready_seconds_is_no_gap():
+    patient = updated(edited(ALONE, "spec", minReadySeconds=300))
+    report = upgrade([ALONE, service()], [patient, service()])
+    assert (report.code, "longest gap" in report.out) == (0, False)
+
+
+def test_only_the_longest_of_several_gaps_counts():
+    old, new = starting_in(10, ALONE), starting_in(50, ALONE)
+    deletions = (f"--do=deleteOwned, kind: Pod, at: {t}" for t in (200, 300, 400))
+    report = upgrade(old, new, *deletions)
+    assert (report.code, len(report.data["outages"][0]["periods"])) == (0, 4)
+
+
+@pytest.mark.parametrize("length", [(), ("--until", "20m")])
+@pytest.mark.parametrize("workload", [deployment(1), ALONE], ids=["Deployment", "StatefulSet"])
+def test_the_gaps_of_a_crash_loop_in_both_versions_pass(workload, length):
+    old = container(workload, command=["sh", "-c", "sleep 45; exit 1"])
+    report = upgrade([old, service()], [updated(old), service()], "--at", "100", *length)
+    assert (report.code, "has it too" in report.out) == (0, True)
+
+
+def test_a_single_writer_may_have_a_longer_gap():
+    volumes = [{"name": "data", "hostPath": {"path": "/data"}}]
+    writer = pod_spec(deployment(1, **RECREATE), volumes=volumes)
+    report = upgrade(starting_in(10, writer), starting_in(500, writer))
+    assert (report.code, "plans this gap" in report.out) == (0, True)
+    assert "longest gap: 50" in report.out
+
+
+def test_an_unchanged_recreate_workload_has_no_gap():
+    same = starting_in(500, deployment(1, **RECREATE))
+    other = deployment(1, "api")
+    report = upgrade([*same, other], [*same, updated(other)], "--ready", "100")
+    assert (report.code, report.data["failures"]) == (0, [])
