@@ -8,6 +8,7 @@ import pytest
 
 from kcm_lite import workload
 from kcm_lite.cli import main
+from kcm_lite.sim.kubectl import RESTARTED_AT
 from tests.support.manifests import (
     autoscaler,
     config_map,
@@ -304,6 +305,42 @@ def test_a_removal_that_works_and_the_servers_defaults_get_no_warning():
     full = pod_spec(full, serviceAccountName="default", volumes=[{"name": "cache"}])
     export = export_of(container(full, securityContext={}))
     assert kept(export, container(full, image="app:2")) == []
+
+
+def with_metadata(workload, **fields):
+    """Return a workload with more fields in its template's metadata."""
+    template = workload["spec"]["template"]
+    return edited(workload, "spec", template=edited(template, "metadata", **fields))
+
+
+KEPT = {
+    "labels[tier]": with_metadata(deployment(1), labels={"app": "web", "tier": "a"}),
+    "annotations[inject]": with_metadata(deployment(1), annotations={"inject": "true"}),
+    "strategy": deployment(1, strategy={"type": "Recreate"}),
+}
+
+
+@pytest.mark.parametrize("path", KEPT)
+def test_the_report_names_kept_metadata_and_a_kept_strategy(path):
+    old, new = KEPT[path], deployment(1)
+    assert kept(export_of(old), new) == [f"kubectl apply keeps {path} in Deployment/web"]
+    assert kept(export_of(old, is_annotated=True), new) == []
+    assert kept(export_of(old), old) == []
+    assert kept(old, new) == []
+
+
+def test_a_part_of_a_strategy_can_stay():
+    old = deployment(1, strategy={"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}})
+    new = deployment(1, strategy={"rollingUpdate": {"maxSurge": 2}})
+    assert kept(export_of(old), new) == ["kubectl apply keeps strategy in Deployment/web"]
+    assert kept(old, new) == []
+
+
+def test_a_restart_and_the_labels_of_a_job_get_no_warning():
+    restarted = with_metadata(deployment(1), annotations={RESTARTED_AT: "2026-01-01T00:00:00Z"})
+    assert kept(export_of(restarted), deployment(1)) == []
+    assert kept(job(), job()) == []
+    assert kept(export_of(job()), job()) == []
 
 
 def test_a_rejected_manifest_has_only_its_error():
