@@ -10,10 +10,11 @@ import pytest
 import yaml
 from markdown_it import MarkdownIt
 
+from kcm_lite.cli import main
 from tests.support.manifests import annotated, config_map, deployment, secret, service
 from tests.support.programs import require
 from tests.support.pullrequest import check_out_merge
-from tests.support.simulate import container, edited, simulate, upgrade
+from tests.support.simulate import container, edited, save, simulate, upgrade
 from tests.support.tools import ROOT
 from tests.support.trials import chosen
 
@@ -68,6 +69,26 @@ def test_the_page_opens_with_the_failed_checks_and_the_assumptions():
     assert "<title>Upgrade of in.yaml</title>" in top
     assert '<h2 class="bad">FAILED (regression): 1 finding</h2>' in top
     assert "InvalidImageName" in top and "<li>assumed: probes succeed</li>" in top
+
+
+FILES = [f"deploy/{number}.yaml" for number in range(40)]
+
+
+@pytest.mark.parametrize(
+    ("paths", "names"),
+    [
+        (FILES[:1], "deploy/0.yaml"),
+        (["deploy"], "deploy"),
+        (FILES, "deploy/0.yaml, deploy/1.yaml, deploy/2.yaml, ..."),
+    ],
+    ids=["a file", "a directory", "40 files"],
+)
+def test_the_summary_names_the_paths_that_were_passed(paths, names):
+    for number, path in enumerate(FILES):
+        save(path, [config_map(f"c{number}")])
+    assert main(["simulate", *paths, "--markdown", "out.md"]) == 0
+    summary = Path("out.md").read_text("utf-8").replace("`", "")
+    assert f"\nSimulation of {names} (3 nodes" in summary
 
 
 def test_the_summary_has_the_reasons_above_the_folded_details():
