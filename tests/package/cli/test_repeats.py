@@ -1,4 +1,4 @@
-"""Each phrase by which warnings are grouped occurs in a warning that a real run prints."""
+"""Repeated warnings are grouped, but outages and rejections are not."""
 
 import json
 from pathlib import Path
@@ -91,3 +91,34 @@ def test_each_phrase_matches_a_real_warning(monkeypatch):
     for run in (upgrade_with_kubectl, upgrade_with_helm, repeated_key, first_version, dump):
         run()
     assert [phrase for phrase in SUBJECTS if not any(phrase in line for line in lines)] == []
+
+
+NAMES = [f"app{number}" for number in range(6)]
+
+
+def test_warnings_without_a_phrase_are_grouped_if_only_their_objects_differ():
+    new = [deployment(1, name) for name in NAMES]
+    stored = simulate([pod_spec(raw, priorityClassName="system-node-critical") for raw in new])
+    old = [edited(stored.object("Deployment", name), "metadata", annotations={}) for name in NAMES]
+    report = upgrade(old, new, *MARKDOWN)
+    for text in (report.out, Path("out.md").read_text("utf-8")):
+        assert text.count("apply the old version first") == 3
+        assert '3 more warnings like "kubectl apply keeps priorityClassName in' in text
+    assert len(report.data["changes"][0]["warnings"]) == 6
+    assert upgrade(old, new, "--all").out.count("apply the old version first") == 6
+
+
+def test_every_outage_is_named():
+    services = [service(name) for name in NAMES]
+    never = simulate([container(deployment(1), command=["false"]), *services]).out
+    stopped = simulate([deployment(1), *services], "--scale", "0").out
+    for name in NAMES:
+        assert f"Service/{name} never had a ready endpoint" in never
+        assert f"Service/{name} had no ready endpoint from " in stopped
+
+
+def test_every_rejection_is_named():
+    old = [job(name) for name in NAMES]
+    new = {"apiVersion": "v1", "kind": "List", "items": [container(j, image="b") for j in old]}
+    out = upgrade(old, [new]).out
+    assert [name for name in NAMES if f"  rejected: Job/{name} (" in out] == NAMES
