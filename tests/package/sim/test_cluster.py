@@ -308,3 +308,33 @@ def test_the_trace_has_writes_but_no_reads():
     assert len(cluster.trace.records) == before
     cluster.clock.run(client.delete(Job, "default", "web"))
     assert len(cluster.trace.records) > before
+
+
+def node(name, **labels):
+    return {"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "labels": labels}}
+
+
+@pytest.mark.usefixtures("intended_notes")
+def test_the_first_new_node_gets_a_note_and_the_default_nodes_stay(caplog):
+    with Cluster() as cluster:
+        applied = cluster.apply(node("gpu"))
+        cluster.apply(node("spare"))
+        names = [each["metadata"]["name"] for each in cluster.read_all("nodes")]
+    assert names == ["gpu", "node-1", "node-2", "node-3", "spare"]
+    (note,) = caplog.messages
+    assert "nodes=0" in note and note in str(applied)
+
+
+@pytest.mark.parametrize(
+    ("options", "applied", "count"),
+    [
+        ({"nodes": 0}, node("gpu"), 1),
+        ({"nodes": 3}, node("gpu"), 4),
+        ({}, node("node-1", disk="ssd"), 3),
+    ],
+)
+def test_chosen_nodes_and_a_label_on_a_default_node_get_no_note(caplog, options, applied, count):
+    with Cluster(**options) as cluster:
+        cluster.apply(applied)
+        assert len(cluster.read_all("nodes")) == count
+    assert not caplog.messages
