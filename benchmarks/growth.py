@@ -69,6 +69,25 @@ def cron_jobs(count: int, command: str = "sleep 5") -> list[Manifest]:
     return [every_minute(job) for job in jobs(count, 1, command)]
 
 
+def autoscaled(count: int) -> list[Manifest]:
+    """Return Deployments in one namespace, each with a HorizontalPodAutoscaler."""
+    manifests = apps("Deployment", count, replicas=3)
+    for deployment in manifests[:]:
+        (container,) = deployment["spec"]["template"]["spec"]["containers"]
+        container["resources"] = {"requests": {"cpu": "100m"}}
+        name = deployment["metadata"]["name"]
+        target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": name}
+        manifests.append(
+            {
+                "apiVersion": "autoscaling/v2",
+                "kind": "HorizontalPodAutoscaler",
+                "metadata": {"name": name},
+                "spec": {"scaleTargetRef": target, "minReplicas": 3, "maxReplicas": 6},
+            }
+        )
+    return manifests
+
+
 def ref_of(manifest: Manifest) -> str:
     return f"{manifest['kind']}/{manifest['metadata']['name']}"
 
@@ -205,6 +224,7 @@ WORKLOADS: dict[str, tuple[int, Callable[[Case, Path], Operations], Callable[[in
         command,
         lambda n: Case(cron_jobs(1, "sleep infinity"), seconds=60 * n),
     ),
+    "autoscalers": (4, command, lambda n: Case(autoscaled(n), seconds=600)),
     "unavailable-minutes": (60, unavailable, lambda n: Case(apps("Deployment", 1), seconds=60 * n)),
     "rollouts": (10, rollouts, lambda n: Case(versions(n))),
     "scenario": (50, scenario, lambda n: Case(apps("Deployment", n, replicas=3))),
