@@ -357,6 +357,7 @@ def test_the_footer_leads_to_the_licenses(watched: Watched) -> None:
     assert "Mozilla Public License" in texts["Pyodide"]
     assert "Python Software Foundation" in texts["CPython"]
     assert "Kirill Simonov" in texts["PyYAML"]
+    assert "Luca Ongaro" in texts["CodeMirror, fflate, MiniSearch and their dependencies"]
     assert [name for name, text in texts.items() if "copyright" not in text.lower()] == []
     watched.check()
 

@@ -1,13 +1,16 @@
-"""Site search finds the section that explains a term, and quotes it."""
+"""Site search finds the section that explains a term or answers a question, and quotes it."""
 
 import re
+from pathlib import Path
 from urllib.parse import quote_plus, urljoin
 
 import pytest
+import yaml
 from bs4 import BeautifulSoup
 from playwright.sync_api import expect
 from sphinx.search.en import english_stopwords
 
+from kcm_book.pages import questions
 from kcm_book.pages.search import GLOSSARY, TEACHING, names_of
 from kcm_lite.notebook.calls.names import go_functions
 from tests.browser.conftest import Watched
@@ -58,6 +61,7 @@ FIRST = {
     "which pod is deleted first": "kubernetes/10_scale_down",
     "how to write a scenario": "guides/write_a_scenario",
 }
+QUESTIONS = yaml.safe_load(Path(__file__).with_name("search_questions.yaml").read_bytes())
 RESULTS = "(query) => Search._performSearch(...Search._parseQuery(query)).map(([page]) => page)"
 
 
@@ -112,8 +116,75 @@ def test_the_right_page_is_in_the_top_three_and_the_api_reference_is_last(rankin
 
 
 @pytest.mark.parametrize("query", FIRST)
-def test_a_question_finds_the_right_page_first(ranking, query):
-    assert ranking(query)[0] == FIRST[query]
+def test_a_question_finds_the_right_page_first(places, query):
+    assert places(query, 1)[0]["href"].startswith(f"book/{FIRST[query]}.html")
+
+
+@pytest.mark.parametrize(("subject", "most_misses"), [("chapters", 5), ("other pages", 2)])
+def test_most_questions_have_an_answer_among_the_first_three(places, subject, most_misses):
+    misses = []
+    for question, answers in QUESTIONS[subject].items():
+        links = [re.sub(r"\.html[^#]*", "", each["href"]) for each in places(question, 3)]
+        if not any(answer in link for answer in answers for link in links):
+            misses.append((question, links))
+    assert len(misses) <= most_misses, misses
+
+
+def test_each_common_question_finds_its_section_and_not_its_own_page(site, places, ranking):
+    path = f"{questions.PAGE}.html"
+    entries = BeautifulSoup((site / path).read_bytes(), "html.parser").select("article h3")
+    assert len(entries) == (ROOT / f"{questions.PAGE}.md").read_text("utf-8").count("\n### ")
+    for entry in entries:
+        question = entry.text.removesuffix("#")
+        link = urljoin(path, entry.find_next_sibling("p").a["href"])
+        assert link in [each["href"] for each in places(question, 3)], question
+        assert "reference/common_questions" not in ranking(question)
+
+
+@pytest.mark.parametrize("is_served", [True, False])
+def test_the_page_shows_a_short_answer_first_and_no_section_twice(
+    context, site, address, is_served
+):
+    watched = Watched(context.new_page(), address if is_served else site.as_uri() + "/")
+    assert len(search(watched, "how do I go back to the previous version?")) > 3
+    results = watched.page.locator("#search-results li")
+    expect(results.first.get_by_role("link")).to_have_text("5. Deployment > Revisions")
+    expect(results.first).to_contain_text("kubectl rollout undo reverts a bad release.")
+    links = results.get_by_role("link").evaluate_all("links => links.map((link) => link.href)")
+    assert links[0].endswith("book/5_deployment.html#revisions")
+    assert len(links) == len(set(links))
+
+
+@pytest.mark.parametrize(
+    "query",
+    [
+        "stale cache",
+        "server side apply",
+        "pod disruption budget",
+        "horizontal pod autoscaler",
+        "--kube-api-qps",
+        "kcm-lite simulate --fail-on",
+        "what is requeueStuckDeployment",
+        "什么 是 慢启动",
+    ],
+)
+def test_a_term_a_flag_or_a_name_gets_only_sphinxs_results(search_page, places, query):
+    shown = places(query, 3)
+    sections = search_page.evaluate_handle("kcmSections.splice(0)")
+    try:
+        assert shown and shown == places(query, 3)
+    finally:
+        sections.evaluate("(sections) => kcmSections.push(...sections)")
+
+
+def test_a_few_words_that_are_no_term_count_as_a_question(places):
+    assert places("undo bad deploy", 1)[0]["href"] == "book/5_deployment.html#revisions"
+
+
+def test_only_the_search_page_loads_the_sections(site):
+    for path, expected in {"search.html": 2, "book/index.html": 0, "book/4_job.html": 0}.items():
+        content = (site / path).read_text(encoding="utf-8")
+        assert len(re.findall(r"(search_sections|questions)\.js", content)) == expected
 
 
 def test_every_go_name_leads_first_to_its_page(ranking):
@@ -227,7 +298,7 @@ def test_a_name_that_javascript_objects_inherit_is_an_ordinary_word(watched, pla
 
 
 def test_a_snippet_has_no_values_of_controls(watched):
-    search(watched, "what the two limits cost")
+    search(watched, "limits cost")
     snippet = watched.page.locator("li:has(> a[href*='5_deployment']) .context").first.inner_text()
     assert "cost during a rollout?\nThe rollout took" in snippet
 
@@ -306,7 +377,7 @@ def test_the_section_shows_the_snippet_word_for_word(watched, places, query, lin
 
 
 def test_the_index_is_within_the_budget_of_a_page(site):
-    scripts = "searchindex.js", "_static/search_names.js"
+    scripts = "searchindex.js", "_static/search_names.js", "_static/search_sections.js"
     assert sum((site / name).stat().st_size for name in scripts) <= PAGE_BUDGET
 
 

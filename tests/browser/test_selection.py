@@ -21,6 +21,7 @@ chapters:
   - file: book/summary
   - file: book/3_replicaset.ipynb
   - glob: book/5_*
+  - file: book/reference/common_questions
 """
 OWN_PAGE = """# My course
 
@@ -65,6 +66,8 @@ def test_a_selection_builds_and_runs_without_dead_links(site, context, tmp_path)
     assert [name for name in EARLIER if (built / name).exists()] == []
     names = (built / "_static/search_names.js").read_text().partition("=")[2].removesuffix(";")
     assert json.loads(names)["functions"] == json.loads(names)["terms"] == []
+    sections = (built / "_static/search_sections.js").read_text()
+    assert set(re.findall(r'"href": "book/(\w+)', sections)) == {"3_replicaset", "5_deployment"}
 
     with served(built) as address:
         watched = Watched(context.new_page(), address)
@@ -74,6 +77,11 @@ def test_a_selection_builds_and_runs_without_dead_links(site, context, tmp_path)
         expect(article.locator("p a")).to_have_text(["this"])
         icon = watched.page.locator(".fa-github")
         assert "svg" in icon.evaluate("(icon) => getComputedStyle(icon, '::before').maskImage")
+        watched.open("book/reference/common_questions.html")
+        expect(article.locator("h2")).to_have_text([re.compile("^Repl"), re.compile("^Depl")])
+        watched.open("search.html?q=how+do+I+go+back+to+the+previous+version")
+        first = watched.page.locator("#search-results li").first
+        expect(first).to_contain_text("How do I roll back to the previous version?")
         reader.open(3)
         reader.edit("slow-start", "min(count, 500)", "min(count - 1, 500)")
         reader.open(5)

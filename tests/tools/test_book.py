@@ -16,7 +16,7 @@ from nbformat import NotebookNode, from_dict
 from sphinx.errors import ConfigError
 
 import kcm_lite
-from kcm_book.pages import cells, checks, repository
+from kcm_book.pages import cells, checks, questions, repository
 from kcm_book.pages.navigation import share_navigation
 from kcm_book.reference import api
 from kcm_lite.workbook.cells import code_of
@@ -295,11 +295,15 @@ def test_mistakes_fail_the_build_and_unknown_repositories_show_no_dead_link(tmp_
     root = lay_book(tmp_path, page_cells, index)
     for unlisted in ("book/omitted.md", "outside.md"):
         (root / unlisted).write_text("# Unlisted\n", encoding="utf-8")
+    (root / "book/reference").mkdir()
+    (root / f"{questions.PAGE}.md").write_text("# Questions\n## Why?\n[d](../page.ipynb#renamed)")
+    with (root / "_toc.yml").open("a") as toc:
+        toc.write(f"- file: {questions.PAGE}\n")
     done = build_book(root, KCM_LITE_REPOSITORY="")
     assert done.returncode != 0
     assert "formula" in done.stderr and "nosuchcommand" in done.stderr
     assert "does not show an Explorer" in done.stderr
-    for target in ("nowhere.md", "no-label", "outside", "kcm_lite.Nothing"):
+    for target in ("nowhere.md", "no-label", "outside", "kcm_lite.Nothing", "renamed"):
         assert target in done.stderr
     assert "omitted" not in done.stderr
     page = (root / "_build/html/book/page.html").read_text(encoding="utf-8")

@@ -30,6 +30,7 @@ from kcm_book.pages import (
     opening,
     part_one,
     part_two,
+    questions,
     repository,
     search,
     selection,
@@ -150,6 +151,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     manifest.setup(app)
     manual.setup(app)
     mathml.setup(app)
+    questions.setup(app)
     search.setup(app)
     selection.setup(app)
     app.connect("build-finished", moved.write_old_addresses, priority=900)

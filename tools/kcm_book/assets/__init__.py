@@ -9,8 +9,9 @@ Pyodide and msgspec's wheel for it, pinned in ``runtime.py``
     Without them, cells cannot run in the page, and "Paste your Deployment" shows the equivalent
     command. With ``KCM_LITE_REQUIRE_LIVE_CELLS=1``, which CI and the workflow that publishes the
     site set, the build fails instead.
-CodeMirror, fflate and esbuild, pinned in ``../web/package-lock.json``
+CodeMirror, fflate, MiniSearch and esbuild, pinned in ``../web/package-lock.json``
     Their absence has the same effect. The cells' code and the finished files are still readable.
+    Without these or Pyodide, the search treats a question like any other query.
 plotly.js, pinned in ``plotly.json``, for its small Cartesian bundle
     Without it, plots use the 4.7 MB script from the Python package.
 Temml, pinned in ``temml.py``, if a page has a formula

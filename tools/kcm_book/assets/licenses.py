@@ -62,7 +62,8 @@ def _page(app: Sphinx) -> Iterator[tuple[str, dict[str, Any], str]]:
         "site": _texts("site", ON_EVERY_SITE),
     }
     if (bundled := Path(app.outdir, runtime.FOLDER, bundle.LICENSES)).exists():
-        context["site"]["CodeMirror, fflate and their dependencies"] = bundled.read_text("utf-8")
+        name = "CodeMirror, fflate, MiniSearch and their dependencies"
+        context["site"][name] = bundled.read_text("utf-8")
         context["runtime"] = _texts("runtime", IN_RUNTIME)
         context["pyodide"] = runtime.PYODIDE.version
     yield PAGE, context, "licenses.html"

@@ -21,7 +21,8 @@ if (typeof Search !== "undefined") {
     should use using what when where which who why would you`.split(/\s+/));
   const isContent = (word) => !FILLER.has(word) && !stopwords.includes(word);
   const content = (text) => splitQuery(text.toLowerCase().replace(/['’]s\b/g, "")).filter(isContent);
-  const stems = (text) => content(text).map((word) => new Stemmer().stemWord(word));
+  const stemmer = new Stemmer();
+  const stems = (text) => content(text).map((word) => stemmer.stemWord(word));
   const { _parseQuery, _performSearch, performTermsSearch } = Search;
 
   // "What is an informer?" searches for "informer", and so does "how do informers work".
@@ -195,14 +196,35 @@ if (typeof Search !== "undefined") {
     };
   }
 
+  const CHAPTER = /^book\/[1-6]_/;
+  const QUESTION = /^(how|what|when|where|which|who|why)\b|\?/i;
+  const ANSWERS = 3;
+  const SURE = 35; // only words of the query in its title or its terms give a page this score
+
+  // Puts the sections that answer a question before Sphinx's places, given Sphinx's best result.
+  async function withAnswers(query, words, places, [page, , anchor, , score] = []) {
+    // That result has an anchor if the query is, or asks about, a title, a name or a term of the glossary.
+    if (anchor || query.trim().split(/\s+/).length < 3 || typeof kcmQuestions === "undefined") return places;
+    const best = await places[0];
+    const shown = `${best?.label} ${best?.snippet}`.toLowerCase();
+    const isQuoted = words.every(({ word }) => shown.includes(word));
+    // Sphinx is also better at any other term, such as "pod disruption budget", and at a command line.
+    if (!QUESTION.test(query.trim()) && (isQuoted || /(^|\s)--\w/.test(query))) return places;
+    const answers = kcmQuestions.answer(query, ANSWERS, kcmSections, stems);
+    // The question may be about another page, so that page stays among the first three.
+    if (best && !CHAPTER.test(page)) answers.splice(score >= SURE || isQuoted ? 0 : ANSWERS - 1, 0, best);
+    return [...answers, ...places];
+  }
+
   // Yields what to show for a query, from the best result to the worst.
   Search.places = async function* (query) {
     const parsed = Search._parseQuery(query);
     const [wanted, terms, , highlighted] = parsed;
-    const stemmer = new Stemmer();
     const words = [...(highlighted.size ? highlighted : terms)].map((word) => ({ word, stem: stemmer.stemWord(word) }));
+    const results = Search._performSearch(...parsed).reverse();
+    const places = results.map((result) => place(result, wanted, words));
     const seen = new Set();
-    for (const pending of Search._performSearch(...parsed).reverse().map((result) => place(result, wanted, words))) {
+    for (const pending of await withAnswers(query, words, places, results[0])) {
       const found = await pending;
       const key = found && `${found.href.replace(/\?.*#/, "#")} ${found.description ?? ""}`;
       if (found && !seen.has(key)) yield { ...found, words };
