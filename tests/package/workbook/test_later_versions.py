@@ -19,6 +19,7 @@ from kcm_lite.workbook.edits import header, lost_edits, replacements, with_draft
 from kcm_lite.workbook.later_versions import repeat
 from kcm_lite.workbook.modules import assemble
 from tests.support.blanks import book_answer
+from tests.support.drafts import INFORMER_EDITS, informer_drafts
 from tests.support.on_site import run
 from tests.support.small_chapters import exported
 from tests.support.trials import evenly_spaced, trials
@@ -172,6 +173,34 @@ def test_an_answer_is_named_as_the_downloaded_version_and_is_never_changed():
     assert by_hand == ["your-three-writes"]
     assert [cell for cell in after if cell.target] == [cell for cell in cells if cell.target]
     assert not lost_edits(BOOK, with_drafts(after, {"your-three-writes": f"# MINE\n{answer}"}))
+
+
+@pytest.mark.parametrize(("first", "last", "arrives"), INFORMER_EDITS)
+def test_a_new_line_counts_only_in_the_helper_that_has_its_neighbors(first, last, arrives):
+    book = [cell for cell in BOOK if cell.module == "informer"]
+    cells = with_drafts(book, informer_drafts(first, last))
+    (edited,) = (cell for cell in cells if cell.id == "informer")
+    result = repeat(book, cells, edited)
+    assert bool(lost_edits(book, cells)) == bool(result.lacking) == (not arrives)
+    assert not result.doubtful
+
+
+@pytest.mark.parametrize(
+    ("cell_id", "line", "sentence"),
+    [
+        ("informer", "await list_all(", "The most similar lines are in refill."),
+        ("informer", "log_failure(", ""),
+        # One of the last version's helpers has a loop like this one, but for another purpose.
+        ("first-manager", "in informers.items():", ""),
+    ],
+)
+def test_the_lines_to_place_name_the_helper_that_has_their_neighbors(cell_id, line, sentence):
+    edit = re.sub(f"(?m)^.*{re.escape(line)}.*", r"\g<0>\n            print()", TEXTS[cell_id])
+    cells = with_drafts(BOOK, {cell_id: edit})
+    (edited,) = (cell for cell in cells if cell.id == cell_id)
+    lines = repeat(BOOK, cells, edited).by_hand[-1].lines
+    assert re.match(r"(The .*)?", lines)[0] == sentence
+    assert "+            print()" in lines
 
 
 ACTIVE = "    active = sorted(filter(is_active, pods), key=deletion_rank)\n"

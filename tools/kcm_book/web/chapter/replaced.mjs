@@ -1,6 +1,7 @@
 // Finds the edits that the download lacks. It compares lines, because Python may not have loaded.
 import { changedDefinitions, definitionsIn } from "../work/definitions.mjs";
 import { isExported } from "../work/work.mjs";
+import { homesOf } from "./homes.mjs";
 
 /**
  * @import { Draft } from "../work/store.mjs"
@@ -22,9 +23,13 @@ function hasEdit(name, draft, later) {
   /** @param {string | undefined} code */
   const textIn = (code) => definitionsIn(code ?? "").get(name);
   const base = textIn(draft.base) ?? "";
-  const mine = lineChanges(base, textIn(draft.code) ?? "");
-  let theirs = lineChanges(textIn(later.base) ?? base, textIn(later.code) ?? "");
-  // The book may have moved the line that the reader has changed into a helper.
+  const edited = textIn(draft.code) ?? "";
+  const mine = lineChanges(base, edited);
+  // The book may have moved lines into a helper. A new line counts only beside its neighbors.
+  const names = new Set([name, ...homesOf(name, definitionsIn(later.code), base, edited)]);
+  /** @param {string} code */
+  const partsIn = (code) => [...names].map((each) => definitionsIn(code).get(each) ?? "").join("");
+  let theirs = lineChanges(textIn(later.base) ? partsIn(later.base ?? "") : base, partsIn(later.code));
   if (textIn(later.base) && Math.min(...mine.values()) < 0) theirs = lineChanges(later.base ?? "", later.code);
   return mine.size > 0 && [...mine].every(([line, count]) => (theirs.get(line) ?? 0) / count >= 1);
 }
