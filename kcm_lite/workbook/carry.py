@@ -10,6 +10,7 @@ import ast
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 from kcm_lite.workbook.cells import Cell, CellError
 from kcm_lite.workbook.directives import respelled
@@ -97,19 +98,40 @@ def carry(
     return cells, conflicts
 
 
-def outdated_replacements(edits: Sequence[Edit], target: Edition) -> Iterator[tuple[Edit, Cell]]:
-    """Yield each edit that replaces a definition that has changed since, with that one's cell.
+class Replacement(NamedTuple):
+    """A reader's definition in an ``edit``, with the book's ``old`` and ``new`` versions of it."""
 
-    Such a copy merges without a conflict, although it lacks the book's change.
+    edit: Edit
+    mine: Statement
+    old: Statement
+    new: Statement
+
+
+def outdated_replacements(edits: Sequence[Edit], target: Edition) -> Iterator[Replacement]:
+    """Yield each definition of the reader's that replaces one that has changed since.
+
+    Such a copy merges without a conflict, although it may lack the book's change.
     """
     new = _definitions(assemble(target.cells))
     for edition in dict.fromkeys(edit.edition for edit in edits):
         old = _definitions(assemble(edition.cells))
         for edit in (each for each in edits if each.edition == edition):
-            added = (mine.name for base, mine in _changed_definitions(edit) if not base)
-            for name in ((edit.cell.module, each) for each in added):
+            for mine in (each for base, each in _changed_definitions(edit) if not base):
+                name = edit.cell.module, mine.name
                 if name in old and name in new and not _has_same_effect(old[name], new[name]):
-                    yield edit, old[name].cell
+                    yield Replacement(edit, mine, old[name], new[name])
+
+
+def stale_copies(edits: Sequence[Edit], target: Edition) -> list[Replacement]:
+    """Return the `outdated_replacements` that are in the package, and lack the book's change."""
+    in_package = _definitions(assemble(_apply(edits, target.cells, target)[0])).values()
+    places = {(each.cell.id, each.name) for each in in_package}
+    return [
+        copy
+        for copy in outdated_replacements(edits, target)
+        if (copy.edit.cell.id, copy.mine.name) in places
+        and lacks_changes(copy.old.text, copy.mine.text, copy.new.text)
+    ]
 
 
 def _apply(

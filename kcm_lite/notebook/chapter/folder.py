@@ -48,8 +48,8 @@ from kcm_lite.workbook.transfer import check_folders, file_name
 from kcm_lite.workbook.workbook import Workbook, check_directives
 
 REMEDY = (
-    "To move on, keep a copy of that notebook in another folder, replace it with the book's "
-    "current one, and repeat your edits there."
+    "To move on, keep a copy of your notebooks in another folder, replace each notebook that a "
+    "warning names with the book's current one, and repeat your edits there."
 )
 
 

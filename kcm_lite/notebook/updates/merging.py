@@ -16,7 +16,7 @@ from dataclasses import dataclass, field, replace
 
 from kcm_lite.notebook.package import toolkit
 from kcm_lite.notebook.updates import lease_guard, lifecycle, trial
-from kcm_lite.workbook.carry import Edit, Obstacle, carry, outdated_replacements
+from kcm_lite.workbook.carry import Edit, Obstacle, carry, outdated_replacements, stale_copies
 from kcm_lite.workbook.cells import (
     MANAGER_CHAPTERS,
     OPERATOR_CHAPTERS,
@@ -187,7 +187,8 @@ def merged(work: Work, target: Edition, chapters: Sequence[int]) -> Workbook:
         if worse and _regression(work, target, cells, chapters):
             raise Obstacle(worse)
     kept = [(edit, edit.cell) for edit in conflicts]
-    for edit, outdated in *kept, *outdated_replacements(edits, target):
+    kept += [(each.edit, each.old.cell) for each in outdated_replacements(edits, target)]
+    for edit, outdated in kept:
         if SHIPPED_CHAPTERS in chapters and trial.cannot_vouch_for(outdated, target.cells):
             raise Obstacle(
                 f"In {edit.cell.filename}, you have replaced code that the book has changed too, "
@@ -198,7 +199,18 @@ def merged(work: Work, target: Edition, chapters: Sequence[int]) -> Workbook:
         f"lines. {work.remedy}{_moved_definitions(edit, target)}"
         for edit in conflicts
     ]
+    if target == work.current:
+        warnings += _copy_warnings(work, edits)
     return Workbook(cells, list(target.cells), [*work.warnings, *warnings], target)
+
+
+def _copy_warnings(work: Work, edits: Sequence[Edit]) -> list[str]:
+    return [
+        f"your own {copy.mine.name} in {copy.edit.cell.filename} lacks the book's later changes. "
+        f"Start again from the current version in chapter {copy.new.cell.chapter}.\n{work.remedy}"
+        for copy in stale_copies(edits, work.current)
+        if not copy.edit.cell.id.startswith("feature-")  # its task is to replace the book's code
+    ]
 
 
 def _moved_definitions(edit: Edit, target: Edition) -> str:
