@@ -63,7 +63,7 @@ class SavedWork:
         notebooks: The content of each chapter, by its number.
         unused_answers: The answers that give way to the book's version, by function.
         skipped: A message for each notebook that is not one of these chapters.
-        extras: The files of the other notebooks, by their paths below `REPLACED`, if they were read.
+        extras: The files of other notebooks, by their paths below `REPLACED`, if they were read.
     """
 
     notebooks: dict[int, Json] = field(default_factory=dict)
