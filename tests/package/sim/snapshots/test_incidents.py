@@ -36,6 +36,12 @@ def test_only_a_pod_that_is_unready_without_a_cause_shows_a_dead_node():
     assert simulate(gated).verdict("Deployment/web")["finished"] < 30
 
 
+def test_the_library_says_that_a_lost_pod_starts_on_its_own_node_of_that_name():
+    with Cluster() as cluster:
+        assert "start again" in str(cluster.apply(with_unready_pod()))
+        assert cluster.wait("deployment/web") < 30
+
+
 @pytest.mark.parametrize("status", ["True", "False"], ids=["back again", "still joining"])
 def test_a_node_with_a_kubelet_starts_its_pods(status):
     items = with_unready_pod()
