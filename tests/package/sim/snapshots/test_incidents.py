@@ -96,6 +96,11 @@ def test_a_change_cures_later_jobs(cured):
     assert report.code == 0 and report.verdict("CronJob/nightly")["complete"] == 3
 
 
+def test_a_new_image_for_a_cron_job_excuses_the_job_that_it_replaces():
+    assert simulate(blocked("Replace"), "--set-image", "app:2", *STUCK).code == 0
+    assert simulate(blocked("Forbid"), "--set-image", "app:2", *STUCK).code == 1
+
+
 def test_a_later_success_shows_that_the_cause_is_gone():
     items = blocked("Allow")
     of_kind(items, "CronJob")[0]["status"]["lastSuccessfulTime"] = "2020-01-01T00:01:30Z"
