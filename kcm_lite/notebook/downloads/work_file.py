@@ -26,13 +26,9 @@ from kcm_lite.workbook.transfer import LEFT_OUT, OTHERS, REPLACED, WorkError
 
 HOME = "index.ipynb"
 """The book's only notebook beside the chapters."""
-USES_THE_BOOK = re.compile(
-    r"""
-    \b(kcm_lite|my_manager)\b
-    | (^|[!|&;]) [ \t]* ([\w.~/-]*/)? kcm-lite [ \t]+ [-a-z]  # the command, but no other path
-    """,
-    re.MULTILINE | re.VERBOSE,
-)
+COMMANDS = "check-|controller-manager|examples|export|migrate-|serve|simulate"
+USES_THE_BOOK = re.compile(rf"""\b(kcm_lite\b|my_manager\b|kcm-lite["', ]+({COMMANDS}))""")
+"""``kcm-lite`` counts only with a subcommand, because it is also the name of a clone's folder."""
 
 
 def other_notebooks(folder: Folder) -> list[Path]:
