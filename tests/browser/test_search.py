@@ -155,6 +155,11 @@ def test_the_page_shows_a_short_answer_first_and_no_section_twice(
     assert len(links) == len(set(links))
 
 
+@pytest.mark.parametrize("query", ["taint based eviction", "kcm-lite simulate helm chart"])
+def test_keywords_about_another_page_find_that_page_first(places, ranking, query):
+    assert places(query, 1)[0]["href"].startswith(f"book/{ranking(query)[0]}.html")
+
+
 @pytest.mark.parametrize(
     "query",
     [

@@ -197,7 +197,7 @@ if (typeof Search !== "undefined") {
   }
 
   const CHAPTER = /^book\/[1-6]_/;
-  const QUESTION = /^(how|what|when|where|which|who|why)\b|\?/i;
+  const QUESTION = /^(how|what|when|where|which|who|why|can|do|does|is|are|should)\b|\?/i;
   const ANSWERS = 3;
   const SURE = 35; // only words of the query in its title or its terms give a page this score
 
@@ -208,11 +208,13 @@ if (typeof Search !== "undefined") {
     const best = await places[0];
     const shown = `${best?.label} ${best?.snippet}`.toLowerCase();
     const isQuoted = words.every(({ word }) => shown.includes(word));
+    const isQuestion = QUESTION.test(query.trim());
     // Sphinx is also better at any other term, such as "pod disruption budget", and at a command line.
-    if (!QUESTION.test(query.trim()) && (isQuoted || /(^|\s)--\w/.test(query))) return places;
+    if (!isQuestion && (isQuoted || /(^|\s)--\w/.test(query))) return places;
     const answers = kcmQuestions.answer(query, ANSWERS, kcmSections, stems);
-    // The question may be about another page, so that page stays among the first three.
-    if (best && !CHAPTER.test(page)) answers.splice(score >= SURE || isQuoted ? 0 : ANSWERS - 1, 0, best);
+    // The query may be about another page, so that page stays among the first three. For keywords, it stays first.
+    const staysFirst = !isQuestion || isQuoted || score >= SURE;
+    if (best && !CHAPTER.test(page)) answers.splice(staysFirst ? 0 : ANSWERS - 1, 0, best);
     return [...answers, ...places];
   }
 
