@@ -27,7 +27,7 @@ from kcm_lite.workbook.transfer import LEFT_OUT, OTHERS, REPLACED, WorkError
 HOME = "index.ipynb"
 """The book's only notebook beside the chapters."""
 COMMANDS = "check-|controller-manager|examples|export|migrate-|serve|simulate"
-USES_THE_BOOK = re.compile(rf"""\b(kcm_lite\b|my_manager\b|kcm-lite["', ]+({COMMANDS}))""")
+USES_THE_BOOK = re.compile(rf"""\b(kcm_lite\b|my_manager\b|kcm-lite("|'|,| )+({COMMANDS}))""")
 """``kcm-lite`` counts only with a subcommand, because it is also the name of a clone's folder."""
 
 
