@@ -24,7 +24,7 @@ import json
 import re
 import tokenize
 from contextlib import suppress
-from functools import partial
+from functools import lru_cache, partial
 from itertools import pairwise
 from pathlib import Path
 
@@ -62,6 +62,7 @@ def new_path(path: str) -> str:
     return PATHS[old] + path[len(old) :] if old else path
 
 
+@lru_cache(maxsize=1000)  # saved notebooks have mostly the same cells
 def with_new_paths(source: str) -> str:
     """Return a code cell's text with the current paths."""
     if header := EXPORT_HEADER.match(source):
