@@ -82,7 +82,10 @@ def started_kernel(prefix=()):
             manager.kernel_spec.argv[:1] = [*prefix, sys.executable]
         if sys.platform != "win32":
             manager.transport, manager.ip = "ipc", str(Path(sockets, "kernel"))
-        manager.start_kernel(env={k: v for k, v in os.environ.items() if k != "JPY_SESSION_NAME"})
+        manager.start_kernel(
+            env={k: v for k, v in os.environ.items() if k != "JPY_SESSION_NAME"},
+            extra_arguments=["--HistoryManager.hist_file=:memory:"],  # and not the user's file
+        )
         try:
             kernel = Kernel(manager)
             yield kernel

@@ -48,7 +48,8 @@ def fork_kernels() -> str:
 def run_kernel(connection_file: str) -> None:
     """Run a kernel until it has shut down."""
     application = import_module("ipykernel.kernelapp").IPKernelApp.instance()
-    application.initialize(["-f", connection_file])
+    # Otherwise, IPython writes each cell to the user's own history, and waits for the disk.
+    application.initialize(["-f", connection_file, "--HistoryManager.hist_file=:memory:"])
     application.start()
     # At exit, ipykernel closes the sockets for output before it stops the control thread. If that
     # thread is still answering the shutdown request, it prints a traceback or waits for a timeout.
