@@ -45,6 +45,12 @@ KERNEL_ENVIRONMENT = {
     "PYTHON_COLORS": "0",  # newer Pythons color messages that some cells parse
     "PYTHONSTARTUP": str(HERE / "kernel/in_kernel.py"),
 }
+# On a first visit, the theme decides this only after the page has loaded. The browser would then
+# compute every style a second time.
+CHOOSE_COLOR_SCHEME = """\
+if (document.documentElement.dataset.theme === "auto")
+  document.documentElement.dataset.theme =
+    matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light";"""
 
 
 def set_version(app: Sphinx, config: Config) -> None:
@@ -122,6 +128,7 @@ def setup(app: Sphinx) -> dict[str, Any]:
     app.add_autodocumenter(api.StructDocumenter)
     app.connect("autodoc-process-signature", api.readable)
     app.add_directive("public-api", api.PublicApi)
+    app.add_js_file(None, body=CHOOSE_COLOR_SCHEME)
     plotly: dict[str, Any] = {"data-plotly-version": light.PLOTLY.version}
     app.add_js_file("kcm_book.js", loading_method="defer", **plotly)
     for script in ("kcm_code.js", "kcm_lines.js", "kcm_link.js", "kcm_names.js", "kcm_phone.js"):
