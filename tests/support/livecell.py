@@ -9,6 +9,10 @@ from kcm_lite.workbook.cells import NOTEBOOKS
 
 ON_DEMAND = re.compile(r"/live/(?!\w+\.js\b|highlight)|worker")
 """Matches the addresses of the files that only editing or running may download."""
+# The browser evaluates XPath itself. For CSS or a role, Playwright's script visits every element
+# of the page, several times a second for as long as a test waits.
+CELL = '//*[@data-id="{id}"]/ancestor::div[contains(concat(" ", @class, " "), " cell ")]'
+PANEL = '//aside[@aria-label="My manager"]'
 TIMED_RUN = """(root) => new Promise((resolve) => {
   const button = root.querySelector(".kcm-toolbar button, .kcm-go button");
   const begun = performance.now();
@@ -48,7 +52,7 @@ class Cell:
 
     def __init__(self, page, cell):
         self.page = page
-        self.root = page.locator(f'.cell:has([data-id="{cell["id"]}"])')
+        self.root = page.locator(CELL.format(id=cell["id"]))
         self.editor = self.root.locator(".kcm-editor")
         self.code = Code(self.editor)
         self.result = self.root.locator(".kcm-result")
@@ -95,7 +99,7 @@ class Reader:
     def __init__(self, watched):
         self.page, self.origin = watched.page, watched.origin
         self.folder = urlsplit(f"{self.origin}book/").path
-        self.panel = self.page.get_by_role("complementary", name="My manager")
+        self.panel = self.page.locator(PANEL).filter(visible=True)
         self.unsaved = self.page.locator(".kcm-opener.kcm-unsaved")
 
     def open(self, chapter):
