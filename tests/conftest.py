@@ -83,7 +83,8 @@ def pytest_collection_finish():
         pytest.MonkeyPatch().setattr(is_local, lambda path: False)
 
 
-@pytest.fixture(scope="session")
+# Even an idle API server uses about 4% of a core, so it does not last for the whole session.
+@pytest.fixture(scope="module")
 def control_plane(tmp_path_factory):
     """An admin client of a real API server; its ``kubeconfig`` is for other clients."""
     from tests.support.controlplane import control_plane

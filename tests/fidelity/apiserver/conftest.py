@@ -8,15 +8,22 @@ import pytest
 
 from kcm_lite.testing.served import served
 from tests.fidelity.apiserver.client import Client, Pair
-from tests.support.controlplane import ABSENT_COMPONENTS
+from tests.support import controlplane
 from tests.support.manifests import manifest, secret
 from tests.support.serve import collection_of
 from tests.support.webhooks import configuration, deny, rule, webhook_server
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
+def control_plane(tmp_path_factory):
+    """Most files of this folder need the real server, so they share it."""
+    with controlplane.control_plane(tmp_path_factory.mktemp("control-plane")) as client:
+        yield client
+
+
+@pytest.fixture(scope="package")
 def simulated_server():
-    with served(controllers="-*", nodes=0, disable=ABSENT_COMPONENTS) as cluster:
+    with served(controllers="-*", nodes=0, disable=controlplane.ABSENT_COMPONENTS) as cluster:
         yield Client(cluster.kubeconfig)
 
 
