@@ -2,18 +2,32 @@
 
 import os
 
+import pytest
+
 
 def trials(usual, *, full):
     """Return ``full`` in the full run, and otherwise ``usual``."""
     return full if os.environ.get("KCM_LITE_ALL_TRIALS") == "1" else usual
 
 
-def chosen(cases, *, usual):
-    """Return the cases that this run tries. A renamed case cannot drop out of the usual run."""
+def _including(usual, cases):
+    """Return the cases as a list. A renamed case must not drop out of the usual run."""
     cases = list(cases)
     missing = [case for case in usual if case not in cases]
     assert not missing, f"the usual run names cases that do not exist: {missing}"
+    return cases
+
+
+def chosen(cases, *, usual):
+    """Return the cases that this run tries."""
+    cases = _including(usual, cases)
     return trials(list(usual), full=cases)
+
+
+def marked(cases, *, usual):
+    """Return the cases as parameters, and give the marker ``full`` to all but ``usual``."""
+    cases = _including(usual, cases)
+    return [case if case in usual else pytest.param(case, marks=pytest.mark.full) for case in cases]
 
 
 def evenly_spaced(cases, *, usual):
