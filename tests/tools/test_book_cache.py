@@ -94,6 +94,13 @@ def test_a_change_removes_the_notebooks_that_it_can_affect(tmp_path, monkeypatch
         ("index", "load_package()", "chapter 99/a.py", True),
         ("index", "1", "chapter 99/a.py", False),
         ("4_job", "1", inputs.CHAPTER_LIST, False),
+        ("4_job", "from kcm_lite.sim import Sandbox", "kcm_lite/whatif/results.py", False),
+        ("4_job", "from kcm_lite.sim import Sandbox", "kcm_lite/client/cache.py", True),
+        ("4_job", "from kcm_lite.viz.report import page", "kcm_lite/whatif/results.py", True),
+        ("4_job", "from kcm_lite import cli", "kcm_lite/cli/simulate.py", True),
+        ("4_job", "os.system('kcm-lite simulate web.yaml')", "kcm_lite/cli/simulate.py", True),
+        ("4_job", "%run ../examples/fleet/controller.py", "kcm_lite/cli/simulate.py", True),
+        ("index", "1", "kcm_lite/cli/simulate.py", True),
     ],
 )
 def test_a_page_runs_after_a_change_that_it_uses_indirectly(tmp_path, page, source, file, runs):
