@@ -9,9 +9,10 @@ BOOK = read_cells()
 BLANKS = {cell.chapter if cell.chapter <= 6 else cell.target: cell for cell in BOOK if cell.target}
 
 
-def book_answer(chapter):
+def book_answer(chapter, book=BOOK):
     blank = BLANKS[chapter]
-    source, name = BOOK[BOOK.index(blank) + 1].source, blank.target.rpartition(".")[2]
+    position = [cell.id for cell in book].index(blank.id)
+    source, name = book[position + 1].source, blank.target.rpartition(".")[2]
     (node,) = (n for n in ast.walk(ast.parse(source)) if getattr(n, "name", "") == name)
     return textwrap.dedent(ast.get_source_segment(source, node, padded=True))
 

@@ -125,7 +125,7 @@ def with_default(flag, value, cell_id="parse-flags"):
     for statement in ast.parse(cell.source).body:
         for node in ast.walk(statement):
             parts = node.args if isinstance(node, ast.Call) else getattr(node, "elts", [])
-            if parts[1:] and getattr(parts[0], "value", None) == flag:
+            if parts[1:] and ast.unparse(parts[0]).removeprefix("f") == repr(flag):
                 found = _Definition(defined_name(statement), cell_id)
                 return found.with_expression(parts[1], value)
     raise AssertionError(f"{flag} is not declared in {cell_id}")

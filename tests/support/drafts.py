@@ -1,43 +1,16 @@
 """Edits to the book's cells, as the texts of the site's editors."""
 
-import re
-
 from kcm_lite.workbook.edits import header
 from tests.support.blanks import BOOK
+from tests.support.definitions import replaced
 
 TEXTS = {cell.id: cell.source[len(header(cell)) :] for cell in BOOK}
 LOGGED = "def logged(function):\n    function.is_logged = True\n    return function\n"
 
 
 def changed(cell_id, old, new):
-    assert old in TEXTS[cell_id]
-    return {cell_id: TEXTS[cell_id].replace(old, new)}
+    return {cell_id: replaced(TEXTS[cell_id], old, new)}
 
 
 def extended(cell_id, text, above=""):
     return {cell_id: f"{above}{TEXTS[cell_id]}\n\n\n{text}"}
-
-
-INFORMER_EDITS = [
-    ("await list_all(", None, False),
-    ("await list_all(", "await list_all(", True),
-    ("await list_all(", "await refill(", True),
-    ("await list_all(", 'obj = event["object"]', False),
-    ("log_failure(", "log_failure(", True),
-    ("log_failure(", "await list_all(", False),
-]
-"""Arguments for `informer_drafts`, and whether the download then has the edit."""
-
-
-def informer_drafts(first, last):
-    """Add a print below a line of the first `run_informer`, and one in the last one's cell."""
-
-    def with_print(cell_id, start, line):
-        position = TEXTS[cell_id].index(start)
-        pattern = rf"(?m)^( +).*{re.escape(line)}.*"
-        rest, count = re.subn(pattern, r"\g<0>\n\1print(len(objects))", TEXTS[cell_id][position:])
-        assert count == 1
-        return {cell_id: TEXTS[cell_id][:position] + rest}
-
-    drafts = with_print("informer", "def run_informer", first)
-    return drafts | with_print("selective-informer", "def ", last) if last else drafts

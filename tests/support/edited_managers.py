@@ -12,7 +12,7 @@ CELLS = [cell for cell in read_cells() if cell.module and cell.chapter <= SHIPPE
 
 def edited(old, new, cells=CELLS):
     """Replace text in every version of a definition."""
-    assert any(old in cell.source for cell in cells), old
+    assert old != new and any(old in cell.source for cell in cells), f"no cell changes: {old}"
     return [replace(cell, source=cell.source.replace(old, new)) for cell in cells]
 
 

@@ -8,7 +8,6 @@ from kcm_book.releases import archive
 from kcm_lite.workbook import editions
 from kcm_lite.workbook.cells import code_of
 from kcm_lite.workbook.edits import header
-from tests.support.definitions import replaced
 from tests.support.small_chapters import edition, released_notebooks
 
 RELEASE = "dc9c4974"
@@ -36,11 +35,6 @@ def make_current(monkeypatch):
 def notebooks(folder, *names):
     """Write some or all of its notebooks into a folder, and return that."""
     return released_notebooks(folder, *names, release=RELEASE)
-
-
-def changed(cell_id, old, new):
-    """Return the text of an editor with an edit, by the cell's ID."""
-    return {cell_id: replaced(TEXTS[cell_id], old, new)}
 
 
 def draft(cell_id, code):

@@ -119,4 +119,4 @@ def change(folder, old, new):
             if (source := "".join(cell["source"])).startswith("#|"):
                 cell["source"], count = source.replace(old, new), count + source.count(old)
         path.write_text(json.dumps(notebook))
-    assert count
+    assert count and old != new, f"no cell changes: {old}"

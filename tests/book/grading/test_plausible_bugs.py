@@ -9,8 +9,17 @@ from tests.support.solved_features import FEATURES, solved
 pytestmark = pytest.mark.slow
 
 
-def test_each_bug_fits_the_books_code_and_uses_only_its_names():
+BUGS = FIRST | SECOND
+
+
+def test_each_bug_fits_the_books_code():
+    code = "\n".join(cell.source for cell in solved(*FEATURES))
+    assert [name for name, (old, _) in BUGS.items() if old not in code] == []
+
+
+@pytest.mark.full
+def test_each_bug_uses_only_the_books_names():
     cells = solved(*FEATURES)
-    for old, new in (FIRST | SECOND).values():
+    for old, new in BUGS.values():
         with manager_of(edited(old, new, cells)) as (run, _):
             assert callable(run)

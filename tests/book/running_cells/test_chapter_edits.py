@@ -163,7 +163,7 @@ OTHER_EDITS = {
 @pytest.mark.parametrize(
     ("chapter", "module", "old", "new"),
     [
-        pytest.param(chapter, *edit, id=edit[0])
+        pytest.param(chapter, *edit, id=edit[0], marks=[pytest.mark.full] if edit in edits else [])
         for chapter, edits in OTHER_EDITS.items()
         for edit in [suggested_edit(*tagged(CHAPTERS[chapter], "experiment")), *edits]
     ],

@@ -2,6 +2,10 @@
 
 import pytest
 
+from tests.support.definitions import (
+    replaced,
+    with_value,
+)
 from tests.support.on_site import run
 
 pytestmark = pytest.mark.slow
@@ -11,6 +15,7 @@ def answer(limit, seconds):
     return (limit + 1) * seconds + sum(job_backoff(n + 1) for n in range(limit))
 check("mini.time_to_fail", answer)"""
 NAMED = "uses BACKOFF_BASE from <chapter 4, cell job-backoff-settings>"
+SETTINGS = with_value("BACKOFF_BASE", 3).draft()["job-backoff-settings"]
 
 
 def feedback(answer, settings):
@@ -19,11 +24,11 @@ def feedback(answer, settings):
 
 
 def test_the_feedback_names_only_the_edit_that_the_answer_uses():
-    text = feedback(SOLUTION, "BACKOFF_BASE = 3\nBACKOFF_CAP = 600  # the longest delay\nMINE = 1")
+    text = feedback(SOLUTION, f"{SETTINGS}\nMINE = 1")
     assert NAMED in text and text.count("Your function uses") == 1
 
 
 def test_a_wrong_answer_is_not_blamed_on_an_edit_that_it_does_not_use():
-    answer = SOLUTION.replace("job_backoff(n + 1)", "10")
-    text = feedback(answer, "BACKOFF_BASE = 3\nBACKOFF_CAP = 600")
+    answer = replaced(SOLUTION, "job_backoff(n + 1)", "10")
+    text = feedback(answer, SETTINGS)
     assert text.startswith("Not yet") and "Your function uses" not in text

@@ -12,10 +12,9 @@ from kcm_book.assets import bundle, work
 from kcm_book.in_pyodide import saved_work
 from kcm_book.pages import cell_names, checks, part_one
 from kcm_lite.workbook import editions, transfer
-from kcm_lite.workbook.cells import FOLDER, NOTEBOOKS
+from kcm_lite.workbook.cells import FOLDER, NOTEBOOKS, read_cells
 from tests.support.programs import require, unavailable
 from tests.support.saved_work import (
-    CELLS,
     zipped,
 )
 from tests.support.tools import ROOT
@@ -77,17 +76,21 @@ class Site:
 
 
 @contextmanager
-def started_site(folder):
+def started_site(folder, notebooks=FOLDER):
     node = require("node")
     packages = bundle.install(ROOT / "_build")
     if packages is None:
         unavailable("the site's libraries cannot be installed: no package registry")
-    work.pack(FOLDER, folder)
-    cells = part_one.index_of(list(CELLS.values()))
-    book = {"pages": NOTEBOOKS, "edition": editions.current().id, "cells": cells}
-    runnable = [cell for cell in CELLS.values() if part_one.is_runnable(cell)]
-    book |= {"titles": NOTEBOOKS, "omitted": [], "names": cell_names.names_of(runnable, FOLDER)}
-    book["sections"] = cell_names.section_starts(runnable, FOLDER)
+    work.pack(notebooks, folder)
+    cells = read_cells(notebooks)
+    book = {
+        "pages": NOTEBOOKS,
+        "edition": editions.edition_id(cells),
+        "cells": part_one.index_of(cells),
+    }
+    runnable = [cell for cell in cells if part_one.is_runnable(cell)]
+    book |= {"titles": NOTEBOOKS, "omitted": [], "names": cell_names.names_of(runnable, notebooks)}
+    book["sections"] = cell_names.section_starts(runnable, notebooks)
     book["checks"] = list(checks.checks_in(runnable))
     (folder / "book.json").write_text(json.dumps(book))
     script = folder / "browser.mjs"

@@ -6,7 +6,11 @@ import pytest
 
 from kcm_lite.notebook import places
 from kcm_lite.notebook.chapter.folder import Folder
-from kcm_lite.workbook.cells import FOLDER, Cell, read_cells
+from kcm_lite.workbook.cells import read_cells
+from tests.support import recorded_book
+from tests.support.definitions import (
+    starting_with,
+)
 from tests.support.front_end import Editor, write
 
 BOOK = read_cells()
@@ -25,10 +29,12 @@ SECTION = "<chapter 4, section “Back off after a failure”,"
         ("<chapter 4, cell gone> <chapter 99, cell a>", "<chapter 4, cell gone> <chapter 99, cell"),
     ],
 )
-def test_a_cell_is_named_by_what_jupyter_shows(text, expected, monkeypatch):
+def test_a_cell_is_named_by_what_jupyter_shows(text, expected, tmp_path, monkeypatch):
+    recorded_book.make_current(monkeypatch)
+    folder = Folder(recorded_book.notebooks(tmp_path, "4_job.ipynb"))
     # An earlier test in this process may have loaded an edited version, which has other lines.
     monkeypatch.delitem(linecache.cache, "<chapter 4, cell job-backoff>", raising=False)
-    assert expected in places.named(text, Folder(FOLDER).find_cell)
+    assert expected in places.named(text, folder.find_cell)
 
 
 def test_a_removed_cell_is_named_as_the_book_has_it(tmp_path):
@@ -38,8 +44,8 @@ def test_a_removed_cell_is_named_as_the_book_has_it(tmp_path):
 
 
 def test_an_edited_cell_is_named_by_its_edited_definition():
-    (source,) = (cell.source for cell in BOOK if cell.id == "job-backoff")
-    cell = Cell(4, "job-backoff", source.replace("failures += 1", "failures += ("))
+    edit = starting_with("retry_at", "print(")
+    (cell,) = (cell for cell in edit.in_cells(BOOK) if cell.id == edit.cell_id)
     assert places.named(cell.filename, lambda *_: (cell, "")) == "<chapter 4, cell with retry_at>"
 
 
@@ -47,9 +53,7 @@ def test_an_edited_cell_is_named_by_its_edited_definition():
 def test_tracebacks_feedback_and_rules_have_no_ids(kernel, tmp_path):
     page = Editor(kernel, "JupyterLab", tmp_path, BOOK, 4)
     page.run("job-setup")
-    page.run(
-        page.edit("job-backoff", "failures = 0\n    earliest", "failures = 1 / 0\n    earliest")
-    )
+    page.run(page.edit(*starting_with("retry_at", "1 / 0")))
     page.run("job-waits")
     rules = "check_manager(run, new_config, chapter=4);"
     for output in page.evaluate("retry_at([])"), page.evaluate(rules):

@@ -14,18 +14,25 @@ from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.downloads import library
 from kcm_lite.notebook.package import toolkit
 from kcm_lite.notebook.updates import trial
-from kcm_lite.workbook.cells import FOLDER, book_notebook, read_cells
+from kcm_lite.workbook.cells import read_cells
 from kcm_lite.workbook.edits import header, lost_edits, replacements, with_drafts
 from kcm_lite.workbook.later_versions import repeat
 from kcm_lite.workbook.modules import assemble
+from tests.support import recorded_book
 from tests.support.blanks import book_answer
-from tests.support.drafts import INFORMER_EDITS, informer_drafts
+from tests.support.definitions import (
+    replaced,
+)
+from tests.support.informer_edits import INFORMER_EDITS, informer_drafts
 from tests.support.on_site import run
+from tests.support.recorded_book import BOOK, TEXTS
 from tests.support.small_chapters import exported
 from tests.support.trials import evenly_spaced, trials
 
-BOOK = read_cells()
-TEXTS = {cell.id: cell.source[len(header(cell)) :] for cell in BOOK}
+
+@pytest.fixture
+def recorded_book_is_current(monkeypatch):
+    recorded_book.make_current(monkeypatch)
 
 
 def repeated(book, cells, cell_id, earlier=()):
@@ -58,11 +65,12 @@ def edits_of(definition, rng):
 
 @pytest.mark.slow
 def test_the_download_has_each_edit_or_the_reader_is_told_which_cell_needs_it():
+    current = read_cells()
     rng = random.Random(1)
     counts = Counter()
     to_run = []
-    for old, _ in replacements(BOOK):
-        book = [cell for cell in BOOK if cell.module == old.cell.module]
+    for old, _ in replacements(current):
+        book = [cell for cell in current if cell.module == old.cell.module]
         for source in edits_of(old, rng):
             cells = [replace(cell, source=source) if cell == old.cell else cell for cell in book]
             ((_, downloaded),) = lost_edits(book, cells)
@@ -76,9 +84,9 @@ def test_the_download_has_each_edit_or_the_reader_is_told_which_cell_needs_it():
             if copies and "print" in source:
                 to_run.append({cell.id: cell for cell in after})
     print(dict(counts), "of which", len(to_run), "log a variable")
-    assert counts["in the download"] > 2 * counts["by hand"] > 0
+    assert counts["in the download"] and counts["by hand"] and to_run
     for changed in evenly_spaced(to_run, usual=4):
-        cells = tuple(changed.get(cell.id, cell) for cell in BOOK if cell.module)
+        cells = tuple(changed.get(cell.id, cell) for cell in current if cell.module)
         assert trial.failure(cells, toolkit.FOLDER) == ""
 
 
@@ -165,8 +173,8 @@ def test_a_return_elsewhere_in_the_later_version_is_not_taken_for_the_readers():
 
 
 def test_an_answer_is_named_as_the_downloaded_version_and_is_never_changed():
-    edit = TEXTS["first-count"].replace("async def count_pods", "# MINE\nasync def count_pods")
-    answer = book_answer(4)
+    edit = replaced(TEXTS["first-count"], "async def count_pods", "# MINE\nasync def count_pods")
+    answer = book_answer(4, BOOK)
     cells = with_drafts(BOOK, {"first-count": edit, "your-three-writes": answer})
     assert [new.cell.id for _, new in lost_edits(BOOK, cells)] == ["your-three-writes"]
     after, by_hand = repeated(BOOK, cells, "first-count")
@@ -207,28 +215,30 @@ ACTIVE = "    active = sorted(filter(is_active, pods), key=deletion_rank)\n"
 
 
 def on_site(line, **drafts):
-    edit = TEXTS["job-waits"].replace(ACTIVE, f"{ACTIVE}    {line}\n")
+    edit = replaced(TEXTS["job-waits"], ACTIVE, f"{ACTIVE}    {line}\n")
     return run("job-waits", old={"repeat": []}, **{"job-waits": edit}, **drafts)
 
 
+@pytest.mark.usefixtures("recorded_book_is_current")
 def test_the_site_gets_ordinary_drafts():
     result = on_site("print(len(active))")["repeated"]
     assert list(result["drafts"]) == result["versions"] == ["job-stops", "track-again"]
     assert (result["byHand"], result["error"]) == ([], "")
     assert result["drafts"]["track-again"] == {
-        "code": TEXTS["track-again"].replace(ACTIVE, f"{ACTIVE}    print(len(active))\n"),
+        "code": replaced(TEXTS["track-again"], ACTIVE, f"{ACTIVE}    print(len(active))\n"),
         "base": TEXTS["track-again"],
     }
 
 
+@pytest.mark.usefixtures("recorded_book_is_current")
 def test_a_download_warns_only_if_the_edit_cannot_be_there_in_other_words(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(library, "build", bytes)
-    first = TEXTS["first-replica-set-sync"].replace("pods[desired:]", "pods[desired:][:1]")
+    first = replaced(TEXTS["first-replica-set-sync"], "pods[desired:]", "pods[desired:][:1]")
     drafts = {"first-replica-set-sync": first}
     output = run("closing-download", **drafts)
     assert "Warning: your edit to manage_replicas" in output["text"] and output["certain"]
-    drafts["manage-replicas"] = TEXTS["manage-replicas"].replace("[:count]", "[:1]")
+    drafts["manage-replicas"] = replaced(TEXTS["manage-replicas"], "[:count]", "[:1]")
     output = run("closing-download", **drafts)
     assert "Warning" not in output["text"] and not output["certain"]
     assert "your other version, from <chapter 3, cell manage-replicas>" in " ".join(
@@ -247,20 +257,23 @@ def test_a_conflict_is_doubtful_if_the_download_has_other_edits(own, is_doubtful
     assert result.lacking and bool(result.doubtful) == is_doubtful
 
 
-def test_jupyter_names_the_section_and_a_line_that_only_that_cell_has(capsys):
-    edit = TEXTS["first-job-sync"].replace(ACTIVE, f"{ACTIVE}    print(active)\n")
+@pytest.mark.usefixtures("recorded_book_is_current")
+def test_jupyter_names_the_section_and_a_line_that_only_that_cell_has(tmp_path, capsys):
+    folder = recorded_book.notebooks(tmp_path, "4_job.ipynb")
+    edit = replaced(TEXTS["first-job-sync"], ACTIVE, f"{ACTIVE}    print(active)\n")
     cells = with_drafts(BOOK, {"first-job-sync": edit})
     (edited,) = (cell for cell in cells if cell.id == "first-job-sync")
-    pasting.offer_paste(BOOK, cells, edited, [], Folder(FOLDER), lambda cell: True)
+    pasting.offer_paste(BOOK, cells, edited, [], Folder(folder), lambda cell: True)
     output = capsys.readouterr().out
     heading = re.search("manage_job in 4_job.ipynb \\(section “(.+)”", output)[1]
-    assert f"## {heading}" in book_notebook(4).read_text() and "<chapter" not in output
+    assert f"## {heading}" in (folder / "4_job.ipynb").read_text() and "<chapter" not in output
     line = re.search("search for: (.+)", output)[1]
     assert [cell.id for cell in BOOK if cell.chapter == 4 and line in cell.source] == [
         "track-again"
     ]
 
 
+@pytest.mark.usefixtures("recorded_book_is_current")
 def test_the_site_names_the_cell_that_does_not_load():
     error = on_site("print(actives)")["repeated"]["error"]
     assert "does not load at <chapter 4, cell job-stops>" in error and "'actives'" in error

@@ -10,6 +10,8 @@ from kcm_lite.workbook import editions
 from kcm_lite.workbook.cells import SHIPPED_CHAPTERS, Cell, read_cells
 from kcm_lite.workbook.editions import Edition
 from kcm_lite.workbook.modules import assemble
+from tests.support import recorded_book
+from tests.support.trials import marked
 
 MANAGER = assemble(cell for cell in read_cells() if cell.chapter <= SHIPPED_CHAPTERS)
 
@@ -110,7 +112,7 @@ def imported(source):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", marked(range(5), usual=[0]))
 def test_the_order_does_not_change_what_a_module_does_at_import(book_module, seed):
     rng = random.Random(seed)
     for _ in range(100):
@@ -119,7 +121,7 @@ def test_the_order_does_not_change_what_a_module_does_at_import(book_module, see
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", marked(range(5), usual=[0]))
 def test_an_edited_module_also_does_the_same_at_import(book_module, seed):
     rng = random.Random(seed)
     for _ in range(100):
@@ -161,8 +163,9 @@ HELPER = "def jitter(delay):\n    return delay\n\n\n"
         ("def job_backoff", "@functools.cache\ndef job_backoff"),
     ],
 )
-def test_a_small_edit_changes_only_its_own_lines(old, new):
-    book = [cell for cell in read_cells() if cell.module == "job"]
+def test_a_small_edit_changes_only_its_own_lines(monkeypatch, old, new):
+    recorded_book.make_current(monkeypatch)
+    book = [cell for cell in recorded_book.BOOK if cell.module == "job"]
     cells = [replace(cell, source=cell.source.replace(old, new)) for cell in book]
     before, after = (assemble(each)["job"].source() for each in (book, cells))
     assert after == before.replace(old, new) != before

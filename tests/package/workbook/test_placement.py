@@ -1,6 +1,7 @@
 """A repeated line keeps its place, or is left to the reader.
 
-The rule reads syntax trees. These tests read indentation and compiled code instead.
+The rule reads syntax trees. These tests read indentation and compiled code instead. They edit the
+recorded book, in which a plain merge is known to misplace lines.
 """
 
 import ast
@@ -14,15 +15,14 @@ from types import CodeType
 
 import pytest
 
-from kcm_lite.workbook.cells import read_cells
 from kcm_lite.workbook.edits import with_drafts
 from kcm_lite.workbook.later_versions import repeat
 from kcm_lite.workbook.merge import merge
 from kcm_lite.workbook.modules import assemble, parse
+from tests.support.recorded_book import BOOK
 from tests.support.small_chapters import exported
 from tests.support.trials import trials
 
-BOOK = read_cells()
 FUNCTION = re.compile(r"(?:async def|def|class) \w+")
 
 
@@ -238,6 +238,7 @@ def is_valid(text):
         return False
 
 
+@pytest.mark.full
 @pytest.mark.slow
 def test_exits_blocks_and_conditions_leave_the_books_lines_reachable_and_in_their_branches():
     rng = random.Random(1)

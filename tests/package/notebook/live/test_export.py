@@ -7,6 +7,10 @@ import pytest
 
 from kcm_lite.notebook import export_package
 from kcm_lite.notebook.live import SESSION
+from tests.support import recorded_book
+from tests.support.definitions import (
+    starting_with,
+)
 from tests.support.notebooks import copy_repository, exported_cell, read
 from tests.support.saved_work import change
 from tests.support.small_chapters import released_notebooks
@@ -51,7 +55,8 @@ def test_an_export_needs_the_repository(tmp_path, monkeypatch):
 
 
 def test_an_undefined_name_in_the_small_manager_is_named(clone):
-    change(clone / "book", "await asyncio.sleep(RETRY_PERIOD)", "await asyncio.sleep(PERIOD)")
+    edit = starting_with("renew", "print(PERIOD)")
+    change(clone / "book", edit.old, edit.new)
     with pytest.raises(RuntimeError, match=r"mini/leaderelection.py: 'PERIOD' is not defined"):
         export_package()
 
@@ -62,8 +67,10 @@ def exported_module(clone, name):
 
 
 @pytest.fixture
-def loaded(clone):
-    """A book in which loading has put some chapters of 0.18.0 among the current ones."""
+def loaded(clone, monkeypatch):
+    """The recorded book, in which loading has replaced some chapters with those of 0.18.0."""
+    recorded_book.make_current(monkeypatch)
+    recorded_book.notebooks(clone / "book")
     names = "1_startup.ipynb", "2_options_to_config.ipynb", "6_expectations.ipynb"
     return released_notebooks(clone / "book", *names, release="1caf1981")
 
@@ -72,11 +79,12 @@ def test_the_edits_of_older_chapters_are_merged(clone, loaded, capsys):
     change(loaded, "LEASE_DURATION = 15", "LEASE_DURATION = 20")
     change(loaded, "raise NotImplementedError", "return False")  # the wheel has no answers
     assert "LEASE_DURATION = 20" in exported_module(clone, "leaderelection")
-    assert "Edited modules:\n  kcm_lite.mini.leaderelection\nWrote" in capsys.readouterr().out
+    output = capsys.readouterr().out
+    assert "\n  kcm_lite.mini.leaderelection\n" in output and "Warning" not in output
 
 
 def test_an_edit_that_does_not_fit_is_exported_with_a_warning(clone, loaded, capsys):
-    first = loaded / "1_startup.ipynb"  # the current appendix has this string too
+    first = loaded / "1_startup.ipynb"  # the recorded appendix has this string too
     first.write_bytes(first.read_bytes().replace(b"Acquiring the Lease", b"Taking the Lease"))
     assert "Taking the Lease" in exported_module(clone, "leaderelection")
     assert "Warning: this download is your earlier edition" in capsys.readouterr().out

@@ -14,16 +14,23 @@ from kcm_lite.notebook import check_manager
 from kcm_lite.notebook.guard import watchdog
 from kcm_lite.notebook.package import loading
 from kcm_lite.notebook.rules import catalog, story, traffic
-from tests.support.edited_managers import check, edited, in_one_line
+from kcm_lite.workbook.cells import SHIPPED_CHAPTERS
+from tests.support import recorded_book
+from tests.support.definitions import (
+    starting_with,
+    with_body,
+)
+from tests.support.edited_managers import CELLS, check, edited, in_one_line
 from tests.support.notebooks import read
 
 FIRST = "startup.syncs_existing_objects"
-NO_MINIMUM = "return max(desired - unavailable, 0), ", "return 0, "
-DESIRED = '    desired = rs["spec"]["replicas"]'
+NO_MINIMUM = "return 0, size(deployment) + 3"
 
 
 def test_a_failure_has_the_values_the_time_the_writes_a_plot_and_the_sandbox(capsys):
-    result = check(edited(*NO_MINIMUM), rule="deployment.keeps_its_limits")
+    result = check(
+        with_body("limits", NO_MINIMUM).in_cells(CELLS), rule="deployment.keeps_its_limits"
+    )
     output = capsys.readouterr().out
     for text in (
         "Not yet: A rolling update keeps enough pods available",
@@ -44,23 +51,27 @@ def test_a_failure_has_the_values_the_time_the_writes_a_plot_and_the_sandbox(cap
 
 
 def test_the_log_in_a_failure_has_the_readers_lines_without_the_routine_ones(capsys):
-    noisy = f"from . import log; log.info('my note'); {NO_MINIMUM[1]}"
-    check(edited(NO_MINIMUM[0], noisy), rule="deployment.keeps_its_limits")
+    noisy = f"from . import log; log.info('my note'); {NO_MINIMUM}"
+    check(with_body("limits", noisy).in_cells(CELLS), rule="deployment.keeps_its_limits")
     _, logged = in_one_line(capsys.readouterr().out).split("Your manager has logged:")
     assert "my note" in logged and "default/web" not in logged
 
 
 @pytest.mark.slow
 def test_further_failures_are_only_listed_and_point_to_their_common_function(capsys):
-    check(edited("return min(delay, BACKOFF_CAP)", "return 0"), chapter=4)
+    check(with_body("job_backoff", "return 0").in_cells(CELLS), chapter=4)
     output = in_one_line(capsys.readouterr().out)
     assert output.count("Expected:") == 1 and "(job.has_the_backoff_of_kubernetes)" in output
     assert "failures involve job_backoff" in output
 
 
 @pytest.mark.slow
-def test_the_common_function_is_one_that_the_reader_has_edited(capsys):
-    check(edited(NO_MINIMUM[0], NO_MINIMUM[0] + "1 + "), chapter=5)
+def test_the_common_function_is_one_that_the_reader_has_edited(monkeypatch, capsys):
+    recorded_book.make_current(monkeypatch)
+    cells = [
+        cell for cell in recorded_book.BOOK if cell.module and cell.chapter <= SHIPPED_CHAPTERS
+    ]
+    check(edited("desired + surge", "1 + desired + surge", cells), chapter=5)
     assert "failures involve limits, so start there" in in_one_line(capsys.readouterr().out)
 
 
@@ -72,51 +83,44 @@ def low_limits(monkeypatch):
     check_manager(run, new_config, rule=FIRST, show=False)  # an import must not look like a loop
 
 
+def in_sync(code):
+    return starting_with("manage_replicas", code)
+
+
+ENDLESS = starting_with("create_pods", "while True: pass")
+CANNOT_RUN = {
+    "has raised KeyError: 'oops'": (in_sync('rs["oops"]'), 'rs["oops"]'),
+    "has raised SystemExit: 3": (in_sync("raise SystemExit(3)"), "raise System"),
+    "Before the start": (starting_with("new_config", "1 / 0"), "1 / 0"),
+    "has exited": (starting_with("run", "return 7"), "return 7"),
+    "tasks are waiting here": (
+        starting_with("run_controllers", "await asyncio.Event().wait()"),
+        "Event().wait()",
+    ),
+    "endless loop": (ENDLESS, "in create_pods"),
+    "does not stop: it has sent 100 requests": (
+        in_sync("while True: await controller.client.get('ReplicaSet', key_of(rs))"),
+        "while True",
+    ),
+    "is in a busy loop": (
+        starting_with("create_pods", "while True: await asyncio.sleep(0.0001)"),
+        "while True",
+    ),
+    "time.sleep": (in_sync("__import__('time').sleep(60)"), ".sleep(60)"),
+    "'create_pods' was never awaited": (
+        with_body("manage_replicas", "create_pods(controller, rs, 1)"),
+        "manage-replicas",
+    ),
+}
+"""For each diagnosis, an edit and a part of the line that the report shows."""
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("old", "new", "diagnosis", "line"),
-    [
-        (DESIRED, '    desired = rs["oops"]', "has raised KeyError: 'oops'", 'rs["oops"]'),
-        (
-            DESIRED,
-            f"    raise SystemExit(3)\n{DESIRED}",
-            "has raised SystemExit: 3",
-            "raise System",
-        ),
-        ("    options = parse_flags(", "    options = 1 / 0 + (", "Before the start", "1 / 0"),
-        (
-            "await acquire(elector)\n\n    async",
-            "return 7\n\n    async",
-            "has exited",
-            "return 7",
-        ),
-        ("informer.synced.set()", "pass", "tasks are waiting here", "informer.synced.wait()"),
-        ("    batch = 1\n", "    batch = 0\n", "endless loop", "in create_pods"),
-        (
-            DESIRED,
-            f"    while True: await controller.client.get('ReplicaSet', key_of(rs))\n{DESIRED}",
-            "does not stop: it has sent 100 requests",
-            "while True",
-        ),
-        (
-            "    batch = 1\n",
-            "    while True: await asyncio.sleep(0.0001)\n    batch = 1\n",
-            "is in a busy loop",
-            "while True",
-        ),
-        (DESIRED, f"    __import__('time').sleep(60)\n{DESIRED}", "time.sleep", ".sleep(60)"),
-        (
-            "await create_pods(",
-            "create_pods(",
-            "'create_pods' was never awaited",
-            "manage-replicas",
-        ),
-    ],
-    ids=lambda text: text.strip()[:20],
-)
-def test_a_manager_that_cannot_run_gets_its_own_line(low_limits, capfd, old, new, diagnosis, line):
+@pytest.mark.parametrize("diagnosis", CANNOT_RUN)
+def test_a_manager_that_cannot_run_gets_its_own_line(low_limits, capfd, diagnosis):
+    edit, line = CANNOT_RUN[diagnosis]
     before = time.sleep, signal.getitimer(signal.ITIMER_VIRTUAL)
-    (failure,) = check(edited(old, new), rule=FIRST, show=False).failures
+    (failure,) = check(edit.in_cells(CELLS), rule=FIRST, show=False).failures
     text = in_one_line(failure)
     assert diagnosis in text and line in text and "<chapter " in text
     assert capfd.readouterr() == ("", "")
@@ -126,7 +130,7 @@ def test_a_manager_that_cannot_run_gets_its_own_line(low_limits, capfd, old, new
 
 @pytest.mark.slow
 def test_a_check_gives_up_after_three_endless_loops(low_limits, capsys):
-    result = check(edited("    batch = 1\n", "    batch = 0\n"))
+    result = check(ENDLESS.in_cells(CELLS))
     assert len(result.failures) == 3 and not result.passed
     assert set(result.features.values()) == {"not run"}
     assert capsys.readouterr().out.count("Not yet:") == 1
@@ -164,7 +168,7 @@ def test_the_command_checks_saved_notebooks(tmp_path, monkeypatch, capsys, body,
     assert "is not a folder" in capsys.readouterr().err
     notebook = read("3_replicaset")
     (blank,) = (cell for cell in notebook.cells if cell.id == "your-slow-start")
-    blank.source = blank.source.replace("raise NotImplementedError", body)
+    blank.source = with_body("create_pods", body, blank.id).in_text(blank.source)
     nbformat.write(notebook, tmp_path / "3_replicaset.ipynb")
     with loading.loaded([]):
         assert main(["check-manager", str(tmp_path)]) == status

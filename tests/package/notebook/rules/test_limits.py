@@ -20,13 +20,14 @@ RUNAWAY = """
 import resource
 from kcm_lite.notebook.chapter import blanks
 from kcm_lite.notebook.package import loading
-from tests.support.edited_managers import check, edited
+from tests.support.definitions import with_body
+from tests.support.edited_managers import CELLS, check
 
 resource.setrlimit(resource.RLIMIT_DATA, (10**9, 10**9))
 results = []
 for body in "batch.append(create_pod(controller, pod))", "batch += batch":
-    loop = f"batch = [1]\\n    while True: {body}"
-    cells = edited('escape.\\n    \"""\\n    raise NotImplementedError', f'\"""\\n    {loop}')
+    loop = f"batch = [1]\\nwhile True: {body}"
+    cells = with_body("create_pods", loop, "your-slow-start").in_cells(CELLS)
     results.append(check(cells))
     with loading.loaded(cells):
         blanks.report(next(cell for cell in cells if cell.target == "create_pods"))
