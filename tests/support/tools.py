@@ -12,6 +12,7 @@ import yaml
 from kcm_book.page_lists import JUPYTER_NOTICE
 
 ROOT = Path(__file__).parents[2]
+NPM_PACKAGES = "_build/.npm"
 
 
 def write_notebook(path: Path, cells: list[dict[str, Any]]) -> None:
@@ -97,6 +98,10 @@ def lay_book(root: Path, page: list[dict[str, Any]] | None = None, index: str = 
     (root / "_toc.yml").write_text(toc, encoding="utf-8")
     (root / "book/index.md").write_text(index, encoding="utf-8")
     write_notebook(root / "book/page.ipynb", PAGE if page is None else page)
+    # Fetching and unpacking would take half of a build's time, so use those of the real book.
+    (root / NPM_PACKAGES).mkdir(parents=True)
+    for package in (ROOT / NPM_PACKAGES).glob("*"):
+        (root / NPM_PACKAGES / package.name).symlink_to(package)
     return root
 
 

@@ -226,16 +226,9 @@ def test_the_notebook_to_download_is_there(site: Path) -> None:
 # What fails the build, and what does not
 
 
-def test_a_failing_cell_fails_the_build(tmp_path: Path) -> None:
-    root = lay_book(tmp_path, [*PAGE[:1], code("bad", "raise RuntimeError('planted')")])
-    done = build_book(root)
-    assert done.returncode != 0
-    assert "book/page.ipynb: ERROR" in done.stderr and "\x1b" not in done.stderr
-    assert done.stderr.strip().endswith("RuntimeError: planted")
-
-
-def test_a_failing_notebook_stops_the_others(tmp_path):
-    root = lay_book(tmp_path, [PAGE[0], code("bad", "import time; time.sleep(3); 1 / 0")])
+def test_a_failing_cell_fails_the_build_and_stops_the_other_notebooks(tmp_path):
+    bad = "import time; time.sleep(3); raise RuntimeError('planted')"
+    root = lay_book(tmp_path, [PAGE[0], code("bad", bad)])
     slow = (
         "import pathlib, signal, time\n"
         "signal.signal(signal.SIGINT, signal.SIG_IGN)\n"
@@ -245,10 +238,14 @@ def test_a_failing_notebook_stops_the_others(tmp_path):
     write_notebook(root / "book/slow.ipynb", [text("t", "# Slow"), code("slow", slow)])
     with (root / "_toc.yml").open("a") as toc:
         toc.write("- file: book/slow\n")
-    assert "ZeroDivisionError" in build_book(root).stderr
+    done = build_book(root)
+    assert done.returncode != 0
+    assert "book/page.ipynb: ERROR" in done.stderr and "\x1b" not in done.stderr
+    assert done.stderr.strip().endswith("RuntimeError: planted")
     assert not (root / "book/finished").exists()
 
 
+@pytest.mark.full
 def test_a_kernel_that_dies_fails_the_build(tmp_path):
     done = build_book(lay_book(tmp_path, [PAGE[0], code("dies", "import os; os._exit(1)")]))
     assert done.returncode != 0
@@ -268,13 +265,7 @@ def test_no_notebook_sees_the_changes_of_another(tmp_path):
     assert "6/6]" in done.stdout
 
 
-def test_a_warning_in_a_cell_fails_the_build(tmp_path):
-    root = lay_book(tmp_path, [PAGE[0], code("bad", "import warnings; warnings.warn('planted')")])
-    done = build_book(root)
-    assert done.returncode != 0
-    assert "page.ipynb" in done.stderr and "stderr" in done.stderr
-
-
+@pytest.mark.full
 def test_a_build_reports_progress_and_runs_each_notebook_once(tmp_path):
     count = code("count", "with open('runs.txt', 'a') as runs:\n    runs.write('x')")
     root = lay_book(tmp_path, [PAGE[0], count])
@@ -287,19 +278,32 @@ def test_a_build_reports_progress_and_runs_each_notebook_once(tmp_path):
     assert (root / "book/runs.txt").read_text() == "x"
 
 
-def test_mistakes_fail_the_build_and_unknown_repositories_show_no_dead_link(tmp_path: Path) -> None:
-    """One build for several mistakes, each of which warns: a warning is an error."""
+@pytest.fixture(scope="module")
+def with_mistakes(tmp_path_factory):
+    """A book and its build, with several mistakes, each of which warns: a warning is an error."""
     index = INDEX + "\n$\\nosuchcommand{$\n"
     page_cells = [PAGE[0], text("t", "[nowhere](nowhere.md)"), code("c", "print(1)", "opening")]
     index += "\n[a](omitted.md), [b](#no-label), [c](../outside.md), {py:class}`kcm_lite.Nothing`\n"
-    root = lay_book(tmp_path, page_cells, index)
+    page_cells.append(code("warns", "import warnings; warnings.warn('planted')"))
+    for argument in "client", "controllers Run", "testing.plugin kcm_cluster":
+        index += f"\n```{{eval-rst}}\n.. public-api:: kcm_lite.{argument}\n```\n"
+    root = lay_book(tmp_path_factory.mktemp("mistakes"), page_cells, index)
     for unlisted in ("book/omitted.md", "outside.md"):
         (root / unlisted).write_text("# Unlisted\n", encoding="utf-8")
     (root / "book/reference").mkdir()
     (root / f"{questions.PAGE}.md").write_text("# Questions\n## Why?\n[d](../page.ipynb#renamed)")
     with (root / "_toc.yml").open("a") as toc:
         toc.write(f"- file: {questions.PAGE}\n")
-    done = build_book(root, KCM_LITE_REPOSITORY="")
+    return root, build_book(root, KCM_LITE_REPOSITORY="")
+
+
+def test_a_warning_in_a_cell_fails_the_build(with_mistakes):
+    _, done = with_mistakes
+    assert re.search(r"page\.ipynb.*WARNING.*stderr", done.stderr)
+
+
+def test_mistakes_fail_the_build_and_unknown_repositories_show_no_dead_link(with_mistakes):
+    root, done = with_mistakes
     assert done.returncode != 0
     assert "formula" in done.stderr and "nosuchcommand" in done.stderr
     assert "does not show an Explorer" in done.stderr
@@ -435,7 +439,9 @@ def test_every_table_of_a_docstring_is_one() -> None:
     """The reference shows it; the book's build would end with the first that is malformed."""
     wrong, tables = [], 0
     for path in sorted(Path(kcm_lite.__file__).parent.rglob("*.py")):
-        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
+        if "===" not in (source := path.read_text(encoding="utf-8")):
+            continue  # parsing every module would take seconds
+        for node in ast.walk(ast.parse(source)):
             if isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef):
                 doc = ast.get_docstring(node) or ""
                 if re.search(r"^ *={3,} +=", doc, re.MULTILINE):
@@ -453,11 +459,9 @@ def table_errors(text: str) -> list[str]:
     return [m.astext() for m in messages if "table" in m.astext()]
 
 
-def test_the_reference_shows_only_documented_names_with_their_inherited_methods(tmp_path):
-    arguments = ["client", "controllers Run", "testing.plugin kcm_cluster"]
-    blocks = [f"\n```{{eval-rst}}\n.. public-api:: kcm_lite.{a}\n```\n" for a in arguments]
-    build_book(lay_book(tmp_path, PAGE[:1], INDEX + "".join(blocks)))
-    page = (tmp_path / "_build/html/book/index.html").read_text(encoding="utf-8")
+def test_the_reference_shows_only_documented_names_with_their_inherited_methods(with_mistakes):
+    root, _ = with_mistakes
+    page = (root / "_build/html/book/index.html").read_text(encoding="utf-8")
     shown = set(re.findall(r'id="kcm_lite\.([\w.]+)"', page))
     assert {"client.WorkQueue.add", "client.Client.get", "testing.plugin.kcm_cluster"} <= shown
     assert not {"client.DedupQueue", "client.DelayingQueue.add", "controllers.Idle"} & shown

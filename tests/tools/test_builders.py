@@ -16,10 +16,12 @@ def root(tmp_path):
     ("builder", "status", "message"),
     [
         ("singlehtml -W", 0, "lacks the styles, the plots"),
-        ("custom --custom-builder epub", 0, "lacks the plots"),
-        ("custom --custom-builder json", 1, "cannot build this book"),
-        ("pdfhtml", 1, "cannot start Playwright's own browser"),
-        ("pdflatex", 1, "TeX is not installed"),
+        pytest.param("custom --custom-builder epub", 0, "lacks the plots", marks=pytest.mark.full),
+        pytest.param(
+            "custom --custom-builder json", 1, "cannot build this book", marks=pytest.mark.full
+        ),
+        pytest.param("pdfhtml", 1, "cannot start Playwright's own browser", marks=pytest.mark.full),
+        pytest.param("pdflatex", 1, "TeX is not installed", marks=pytest.mark.full),
     ],
 )
 def test_a_builder_says_what_is_missing_and_what_works(root, builder, status, message):

@@ -3,6 +3,7 @@
 import asyncio
 import json
 import logging
+import shutil
 import subprocess
 import zipfile
 from pathlib import Path
@@ -13,7 +14,7 @@ from sphinx.errors import ExtensionError
 
 from kcm_book.assets import bundle, node, npm, runtime
 from kcm_book.in_pyodide import in_cell
-from tests.support.tools import build_book, code, lay_book, text
+from tests.support.tools import NPM_PACKAGES, build_book, code, lay_book, text
 
 pytestmark = pytest.mark.slow
 
@@ -132,6 +133,7 @@ def test_without_the_runtime_nothing_else_is_fetched(
 def test_a_book_without_the_files_leads_to_the_command_line(tmp_path: Path) -> None:
     """The build passes, and the page shows the example as text."""
     root = lay_book(tmp_path, [text("t1", "# A page"), code("c1", "print(1)", "live")], INDEX)
+    shutil.rmtree(root / NPM_PACKAGES)
     done = build_book(root, npm_config_offline="true", npm_config_cache=str(tmp_path / "empty"))
     assert done.returncode == 0, done.stderr
     assert "pyodide is not available" in done.stdout

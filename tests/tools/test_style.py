@@ -7,6 +7,8 @@ import pytest
 
 from kcm_book.style import contents, first_part, house, images, names, second_part
 from kcm_book.style.book import read_book
+from kcm_lite.mini.job import BACKOFF_BASE
+from tests.support.definitions import replaced
 from tests.support.notebooks import ROOT
 
 pytestmark = pytest.mark.slow
@@ -46,7 +48,7 @@ def book():
         (first_part, JOB, SCRATCH, "#| export mini.job\\nkey_of = 1", "another name"),
         (first_part, JOB, SCRATCH, "#| export mini.owners\\nA = 1", "another module"),
         (first_part, JOB, SCRATCH, "#| export mini.job\\nfrom .website import A", "no website.py"),
-        (first_part, JOB, SCRATCH, "#| export mini.job\\nBACKOFF_BASE = 10", "this copy"),
+        (first_part, JOB, SCRATCH, f"#| export mini.job\\n{BACKOFF_BASE = }", "this copy"),
         (first_part, JOB, SCRATCH, "#| answer mini.job new", "no checker"),
         (first_part, JOB, SCRATCH, "import pandas", "#job-scratch: it needs pandas"),
         (first_part, JOB, '"setup"', '"other"', "tag setup"),
@@ -67,11 +69,14 @@ def book():
 )
 def test_a_mistake_in_a_page_is_named(book, group, name, old, new, remedy):
     page = book.pages[name]
-    edited = replace(page, notebook=json.loads(json.dumps(page.notebook).replace(old, new)))
+    edited = replace(page, notebook=json.loads(replaced(json.dumps(page.notebook), old, new)))
     others = book.pages
-    if group in (house, images, second_part) and remedy not in ("same title", "as _toc.yml does"):
+    if name == second_part.OVERVIEW:  # the map needs only the names of the other pages
+        others = {key: replace(other, notebook={"cells": []}) for key, other in others.items()}
+    elif group in (house, images, second_part) and remedy != "same title":
         others = {}  # which is faster
-    assert remedy in "\n".join(group.check(replace(book, pages=others | {name: edited})))
+    problems = group.check(replace(book, pages=others | {name: edited}))
+    assert any(remedy in problem for problem in problems)  # the later checks need not run
 
 
 def test_mistakes_in_the_table_of_contents_are_named(book):
