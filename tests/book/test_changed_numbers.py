@@ -5,6 +5,7 @@ import re
 import pytest
 
 from kcm_lite.workbook.cells import read_cells
+from tests.support.definitions import with_value
 from tests.support.on_site import run
 
 pytestmark = pytest.mark.slow
@@ -74,7 +75,6 @@ def test_an_experiment_reports_its_own_run(cell, edited, edit, result):
 
 
 def test_the_script_for_the_wheels_plots_the_readers_backoff_in_the_page():
-    settings = SOURCES["job-backoff-settings"].partition("\n")[2].replace("= 10", "= 30")
-    output = run("closing-script", **{"job-backoff-settings": settings})
+    output = run("closing-script", **with_value("BACKOFF_BASE", 30).draft())
     labels = [label["text"] for label in output["figure"]["layout"]["annotations"]]
     assert labels == [f"{seconds} s backoff" for seconds in (30, 60, 120, 240)]

@@ -7,7 +7,7 @@ from itertools import product
 import pytest
 
 from kcm_lite.workbook.cells import NOTEBOOKS, read_cells
-from tests.support.drafts import changed
+from tests.support.definitions import with_value
 from tests.support.front_end import Editor, started_kernel
 from tests.support.on_site import run
 from tests.support.trials import CHECKS, chosen
@@ -87,10 +87,10 @@ def test_every_example_runs(settings, page, kernel, tmp_path):
         ('float("inf")', "not replaced in 20 minutes"),
         ("86400", "not replaced in 20 minutes"),
         ("0", "replaced at 123 s"),  # by a duplicate that was created before the deletion
-        ("300", "replaced at 422 s"),
+        ("200", "replaced at 322 s"),
     ],
 )
 def test_the_examples_of_a_lost_event_run_for_a_fixed_time(timeout, outcome):
-    drafts = changed("expect-creations", "TIMEOUT = 300", f"TIMEOUT = {timeout}")
+    drafts = with_value("EXPECTATIONS_TIMEOUT", timeout).draft()
     assert run("expectations-gap", **drafts)["text"] == f"deleted at 123 s, {outcome}\n"
     assert run("expectations-resumed", **drafts)["text"] == "deleted at 123 s, replaced at 123 s\n"

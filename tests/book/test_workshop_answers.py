@@ -8,6 +8,7 @@ import pytest
 from kcm_book.export import workshop
 from kcm_lite.mini.workqueue import WorkQueue
 from kcm_lite.workbook.cells import read_cells
+from tests.support.definitions import replaced
 from tests.support.on_site import run
 
 PARTS = dict(workshop.PART.findall(workshop.PAGE.read_text("utf-8")))
@@ -61,7 +62,7 @@ def test_the_answer_appears_only_after_the_questions_change(title):
     ((_, cell),) = workshop.LINK.findall(question(title))
     source = SOURCES[cell]
     for old, new in workshop.CHANGE.findall(question(title)):
-        source = source.replace(old, new)
+        source = replaced(source, old, new)
     settings = dict(workshop.SETTING.findall(question(title)))
     before, after = run(cell), run(cell, settings=settings, **{cell: source})
     for control in before.get("controls", []):

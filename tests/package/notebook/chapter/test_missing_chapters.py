@@ -17,12 +17,15 @@ from kcm_lite.workbook import cells, transfer
 from kcm_lite.workbook.cells import MANAGER_CHAPTERS, read_cells
 from kcm_lite.workbook.transfer import file_name
 from tests.support.commands import UNPRIVILEGED, run_unprivileged
+from tests.support.definitions import with_value
 from tests.support.front_end import KINDS, Editor, started_kernel
 from tests.support.saved_work import chapter, encoded, written
+from tests.support.trials import marked
 
 pytestmark = pytest.mark.slow
 
 COMMANDS = ["export", "check-manager"]
+BACKOFF = with_value("BACKOFF_BASE", 71)
 
 
 @pytest.fixture
@@ -50,23 +53,22 @@ def locked(folder, *chapters):
 
 def test_a_missing_chapter_never_has_the_edits_of_the_installed_clone(work, monkeypatch, capsys):
     Path("clone").mkdir()
-    edited = encoded(chapter(4)).replace(b"BACKOFF_BASE = 10", b"BACKOFF_BASE = 71")
+    edited = BACKOFF.in_text(encoded(chapter(4)).decode()).encode()
     written(Path("clone", file_name(4)), edited)
     monkeypatch.setattr(cells, "FOLDER", Path("clone").resolve())
     assert cli.main(["export", "work"]) == 0
     assert "so this is the book's code" in capsys.readouterr().out
     (wheel,) = Path("dist").iterdir()
-    assert "BACKOFF_BASE = 10" in zipfile.Path(wheel, "my_manager/job.py").read_text()
+    assert BACKOFF.old in zipfile.Path(wheel, "my_manager/job.py").read_text()
     monkeypatch.chdir(work)
     assert 4 not in transfer.read_work(download_work()).notebooks
 
 
-@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("kind", marked(KINDS, usual=["JupyterLab", "no IDs"]))
 def test_a_kernel_without_its_file_keeps_examples_in_place_and_saves_its_edits(tmp_path, kind):
     with started_kernel() as started:
         job = Editor(started, kind, tmp_path, read_cells(), 4)
-        (backoff,) = (cell for cell in job.cells if "\nBACKOFF_BASE = 10" in cell.source)
-        above = job.cells[: job.index(backoff.id)]
+        above = job.cells[: job.index(BACKOFF.cell_id)]
         example = next(c for c in above[1:] if not c.module and not c.tags and "print(" in c.source)
         expected = {
             cell.id: job.run(cell.id) for cell in above if not cell.tags or cell is above[0]
@@ -77,12 +79,12 @@ def test_a_kernel_without_its_file_keeps_examples_in_place_and_saves_its_edits(t
         assert "cannot find this notebook" in job.run(above[0].id)
         for cell_id in list(expected)[1:]:
             assert "not in the saved" not in job.run(cell_id)
-        job.run(job.edit(backoff.id, "BACKOFF_BASE = 10", "BACKOFF_BASE = 71"))
+        job.run(job.edit(*BACKOFF))
         assert job.run(example.id) == expected[example.id]
         output = job.evaluate("from kcm_lite.notebook import *\ndownload_work()")
     assert output.count("<chapter ") == 1 and "has only code" in " ".join(output.split())
     work = transfer.read_work(tmp_path / "dist/my-work.zip")
-    assert [(each.chapter, each.edited) for each in work.readings()] == [(4, [backoff.id])]
+    assert [(each.chapter, each.edited) for each in work.readings()] == [(4, [BACKOFF.cell_id])]
     nbformat.validate(work.notebooks[4])
     whole = json.loads(cells.book_notebook(4).read_bytes())
     path = written(tmp_path / file_name(4), whole)
@@ -136,7 +138,7 @@ def test_a_link_into_an_unreadable_folder_stops_only_what_needs_it(tmp_path, lin
     assert status == 2 and f"{link.name} is a link to" in error
 
 
-@pytest.mark.parametrize("command", COMMANDS)
+@pytest.mark.parametrize("command", marked(COMMANDS, usual=["export"]))
 def test_an_unreadable_link_with_another_name_can_be_a_missing_chapter(work, command):
     locked(Path("private"), 4)
     (work / "mine.ipynb").symlink_to(Path("private", file_name(4)).resolve())
@@ -144,7 +146,9 @@ def test_an_unreadable_link_with_another_name_can_be_a_missing_chapter(work, com
     assert status == 2 and "mine.ipynb is a link to" in error
 
 
-@pytest.mark.parametrize("target", ["private/notes.ipynb", "gone.ipynb", "folder"])
+@pytest.mark.parametrize(
+    "target", marked(["private/notes.ipynb", "gone.ipynb", "folder"], usual=["private/notes.ipynb"])
+)
 def test_an_unrelated_link_stops_nothing(work, target):
     locked(Path("private"))
     Path("folder").mkdir()
@@ -169,7 +173,7 @@ def test_a_working_link_and_a_chapter_without_its_text_count(work):
     assert Folder(work.resolve()).read(4).reading.edited == ["job-scratch"]
 
 
-@pytest.mark.parametrize("command", COMMANDS)
+@pytest.mark.parametrize("command", marked(COMMANDS, usual=["export"]))
 def test_an_unreadable_subfolder_is_named_if_a_chapter_is_missing(work, command):
     locked(work / "private", 4)
     status, error = as_user(command, "work")
@@ -183,7 +187,7 @@ def test_that_also_holds_if_all_chapters_are_in_subfolders(work):
     assert status == 2 and "all/part/private cannot be read" in error
 
 
-@pytest.mark.parametrize("folder", ["all", "all/work"])
+@pytest.mark.parametrize("folder", marked(["all", "all/work"], usual=["all"]))
 @pytest.mark.parametrize("names", [[".cache", "lost+found"], ["private"]])
 def test_other_unreadable_folders_stop_nothing(work, folder, names):
     if names == ["private"]:

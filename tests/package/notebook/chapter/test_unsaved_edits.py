@@ -21,6 +21,7 @@ from kcm_lite.notebook.grading.work import StudentFolder
 from kcm_lite.workbook import transfer
 from kcm_lite.workbook.cells import code_of, read_cells
 from tests.support.commands import UNPRIVILEGED
+from tests.support.definitions import with_value
 from tests.support.front_end import KINDS, Editor, started_kernel
 from tests.support.small_chapters import BOOK
 
@@ -426,8 +427,7 @@ def test_records_stay_out_of_any_repository(tabs):
 def edited_job(kernel, folder, value):
     job = Editor(kernel, "JupyterLab", folder, read_cells(), 4)
     job.run(job.cells[0].id)
-    (cell,) = (cell for cell in job.cells if "\nBACKOFF_BASE = 10" in cell.source)
-    job.run(job.edit(cell.id, "BACKOFF_BASE = 10", f"BACKOFF_BASE = {value}"))
+    job.run(job.edit(*with_value("BACKOFF_BASE", value)))
     return job
 
 
@@ -466,8 +466,8 @@ def test_an_export_has_the_edit_to_a_linked_notebook(kernels, tmp_path, monkeypa
     job.path = work / job.path.name
     job.connect(work)
     job.run(job.cells[0].id)
-    (cell,) = (cell for cell in job.cells if "\nBACKOFF_BASE = 70" in cell.source)
-    job.run(job.edit(cell.id, "BACKOFF_BASE = 70", "BACKOFF_BASE = 71"))
+    first = with_value("BACKOFF_BASE", 70)
+    job.run(job.edit(first.cell_id, first.new, with_value("BACKOFF_BASE", 71).new))
     monkeypatch.chdir(work)
     monkeypatch.setattr(kernel, "opened", None)
 
@@ -479,7 +479,7 @@ def test_an_export_has_the_edit_to_a_linked_notebook(kernels, tmp_path, monkeypa
 
     assert "BACKOFF_BASE = 71" in exported_job()
     drop_unsaved_edits()
-    assert "BACKOFF_BASE = 10" in exported_job()
+    assert first.old in exported_job()
 
 
 def test_a_project_has_the_edit_in_its_package_and_its_notebooks(kernels, tmp_path, monkeypatch):

@@ -14,6 +14,7 @@ from kcm_lite.workbook.edits import lost_edits, with_drafts
 from kcm_lite.workbook.modules import assemble
 from kcm_lite.workbook.recognition import recognize
 from kcm_lite.workbook.starters import functions_to_replace, starter
+from tests.support.definitions import starting_with
 from tests.support.front_end import Editor, started_kernel
 from tests.support.saved_work import (
     CELLS,
@@ -23,7 +24,6 @@ from tests.support.saved_work import (
     book_images,
     cell_of,
     chapter,
-    draft,
     from_finder,
     text_of,
     written,
@@ -129,7 +129,7 @@ def test_an_edit_to_an_outdated_cell_stays_out_of_the_loaded_edition(folder, tmp
     written(folder / "4_job.ipynb", chapter(4, outdated, folder=old))
     load_work(written(tmp_path / "new.ipynb", chapter(4, "job-scratch")))
     assert text_of(chapter(4, folder=folder), outdated) == CELLS[outdated].source
-    assert "cell with desired_pods>" in capsys.readouterr().out.partition("earlier text of:")[2]
+    assert "<chapter 4, " in capsys.readouterr().out.partition("earlier text of:")[2]
 
 
 def test_a_corrupt_archive_is_read_correctly_or_rejected(tmp_path):
@@ -151,10 +151,9 @@ def test_a_corrupt_archive_is_read_correctly_or_rejected(tmp_path):
 
 
 def test_a_feature_starts_from_the_readers_code_and_changes_nothing():
-    edit = draft("desired-replicas", "")["code"].replace("!= size(rs)", "!= size(rs) + 0")
-    cells = with_drafts(CELLS.values(), {"desired-replicas": edit})
+    cells = with_drafts(CELLS.values(), starting_with("set_size", "mine = 1").draft())
     features = [cell for cell in cells if functions_to_replace(cell)]
-    assert len(features) == 4 and "size(rs) + 0" in starter(features[0], cells)
+    assert len(features) == 4 and "mine = 1" in starter(features[0], cells)
     for feature in features:
         text = starter(feature, with_drafts(cells, {feature.id: "(", "objects": "("}))
         assert len(ast.parse(text).body) == len(functions_to_replace(feature))
@@ -168,10 +167,9 @@ def test_a_feature_starts_from_the_readers_code_and_changes_nothing():
 
 def test_an_edit_that_a_feature_has_taken_over_is_not_reported_as_lost():
     book = list(CELLS.values())
-    edit = draft("desired-replicas", "")["code"].replace("!= size(rs)", "!= size(rs) + 0")
-    cells = with_drafts(book, {"desired-replicas": edit})
+    cells = with_drafts(book, starting_with("set_size", "mine = 1").draft())
     for origin, expected in (cells, []), (book, ["set_size"]):
-        text = starter(CELLS["feature-events"], origin).replace("rs = ", "rs = {} | ")
+        text = starter(CELLS["feature-events"], origin).rstrip() + "\n    print(1)"
         lost = lost_edits(book, with_drafts(cells, {"feature-events": text}))
         assert [old.name for old, _ in lost] == expected
 

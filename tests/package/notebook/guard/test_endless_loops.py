@@ -1,5 +1,6 @@
 """In Jupyter, an endless loop in the package is stopped, and slow or large healthy code is not."""
 
+import ast
 import logging
 import re
 import signal
@@ -9,12 +10,13 @@ import pytest
 
 from kcm_lite.notebook.guard.watchdog import LOOKS, Endless, Watch
 from kcm_lite.workbook.cells import read_cells
+from tests.support.definitions import starting_with, with_value
 from tests.support.front_end import Editor
+from tests.support.trials import marked
 
 pytestmark = pytest.mark.slow
 
 BOOK = read_cells()
-RETURN = "return min(delay, BACKOFF_CAP)"
 ENDLESS = "your code is in an endless loop that never waits"
 STRICTER = """
 from kcm_lite.notebook.guard import memory, watchdog
@@ -29,30 +31,47 @@ def analyze():
 """
 
 
+def functions_in(source):
+    nodes = [node for node in ast.parse(source).body if isinstance(node, ast.FunctionDef)]
+    return "\n\n".join(ast.get_source_segment(source, node) for node in nodes)
+
+
 @pytest.fixture
 def page(kernel, tmp_path):
     """Chapter 4, as far as its backoff, with limits that are quicker to reach."""
     editor = Editor(kernel, "JupyterLab", tmp_path, BOOK, 4)
-    for cell_id in "job-setup", "job-works", "job-tight-loop", "job-waits":
-        editor.run(cell_id)
+    editor.run("job-setup")
+    for cell_id in "job-works", "job-tight-loop":  # only their helpers, because the runs take long
+        editor.run(editor.rewrite(cell_id, functions_in(editor.source(cell_id))))
+    editor.run("job-waits")
     assert kernel.quietly(STRICTER) == ""
     return editor
+
+
+def in_backoff(code):
+    return starting_with("job_backoff", code, "job-backoff")
 
 
 @pytest.mark.parametrize(
     ("loop", "problem"),
     [
-        ("while True: delay += 1", ENDLESS),
-        ("while True: __import__('logging').getLogger('quiet').debug(delay)", ENDLESS),
-        ("while delay := [delay, b'x' * 9999 * failures]: pass", "is filling the memory"),
+        ("while True: failures += 1", ENDLESS),
+        pytest.param(
+            "while True: __import__('logging').getLogger('quiet').debug(failures)",
+            ENDLESS,
+            marks=pytest.mark.full,
+        ),
+        ("while failures := [failures, bytearray(9999)]: pass", "is filling the memory"),
     ],
 )
 def test_an_example_ends_with_the_loop_and_works_after_the_correction(page, loop, problem):
-    page.run(page.edit("job-backoff", RETURN, loop))
+    edit = in_backoff(loop)
+    page.run(page.edit(*edit))
+    line = page.source(edit.cell_id).split("\n").index(f"    {loop}") + 1
     output = page.run("job-backs-off")
-    assert problem in output and output.endswith(f", line 9, in job_backoff\n    {loop}")
+    assert problem in output and output.endswith(f", line {line}, in job_backoff\n    {loop}")
     assert output.startswith("The run was stopped") and "kcm_lite" not in output
-    page.run(page.edit("job-backoff", loop, RETURN))
+    page.run(page.edit(edit.cell_id, edit.new, edit.old))
     assert "stopped" not in page.run("job-backs-off")
 
 
@@ -66,12 +85,12 @@ def test_an_example_ends_with_the_loop_and_works_after_the_correction(page, loop
     ids=["directly", "in a task of the kernel", "in an experiment"],
 )
 def test_the_kernel_survives_a_loop_that_a_plain_cell_reaches(page, call):
-    page.run(page.edit("job-backoff", RETURN, "while True: delay += 1"))
+    page.run(page.edit(*in_backoff("while True: failures += 1")))
     assert ENDLESS in page.evaluate(call)
     assert page.evaluate("print(1 + 1)") == "2\n"
 
 
-WAIT = "end, seen = controller.client.now() + 1, []\n    while controller.client.now() < end:"
+WAIT = "end, seen = controller.client.now() + 1, []\nwhile controller.client.now() < end:"
 REPLICA_SETS = """
 sandbox = Sandbox().start(run, new_config("--leader-elect=false"))
 for number in range(8):
@@ -82,7 +101,7 @@ sandbox.run_for(10)
 
 @pytest.fixture
 def replica_sets(kernel, tmp_path):
-    """Runs eight ReplicaSets with another first line of the batches in ``create_pods``."""
+    """Runs eight ReplicaSets with another first line in ``create_pods``."""
     editor = Editor(kernel, "JupyterLab", tmp_path, BOOK, 3)
     editor.run(editor.cells[0].id)
     editor.run([cell.id for cell in editor.cells if cell.module][-1])
@@ -90,7 +109,7 @@ def replica_sets(kernel, tmp_path):
     assert kernel.quietly(f"{STRICTER}watchdog.LOOKS = 100") == ""
 
     def run(line):
-        editor.run(editor.edit("slow-start", "    batch = 1\n", f"    batch = 1\n    {line}\n"))
+        editor.run(editor.edit(*starting_with("create_pods", line, "slow-start")))
         return editor.evaluate(REPLICA_SETS)
 
     return run
@@ -99,11 +118,15 @@ def replica_sets(kernel, tmp_path):
 @pytest.mark.parametrize(
     ("line", "problem"),
     [
-        ("batch = 0", ENDLESS),
-        (f"{WAIT} pass", ENDLESS),
+        pytest.param("while True: await concurrently([])", ENDLESS, marks=pytest.mark.full),
+        pytest.param(f"{WAIT} pass", ENDLESS, marks=pytest.mark.full),
         (f"{WAIT} await asyncio.sleep(0)", ENDLESS),
-        (f"{WAIT} await asyncio.create_task(concurrently([]))", ENDLESS),
-        (f"{WAIT} seen.append([0] * 1000)", "is filling the memory"),
+        pytest.param(
+            f"{WAIT} await asyncio.create_task(concurrently([]))", ENDLESS, marks=pytest.mark.full
+        ),
+        pytest.param(
+            f"{WAIT} seen.append([0] * 1000)", "is filling the memory", marks=pytest.mark.full
+        ),
         (f"{WAIT} seen.append([0] * 1000); await asyncio.sleep(0)", "is filling the memory"),
     ],
 )
@@ -163,6 +186,7 @@ def test_a_slow_helper_is_told_the_limit_and_the_remedy(page):
 
 
 @pytest.mark.skipif(not hasattr(signal, "setitimer"), reason="needs Unix signals")
+@pytest.mark.full
 def test_a_slow_cell_is_quiet_after_a_signal_handler_is_added(page):
     add = "import asyncio, signal\nloop, got = asyncio.get_running_loop(), asyncio.Event()\n"
     add += "loop.add_signal_handler(signal.SIGUSR1, got.set)\n"
@@ -191,8 +215,7 @@ def test_cells_run_without_a_timer_for_cpu_time(page):
 def test_an_interrupt_shows_only_the_readers_frames(page, call):
     """The signal arrives while the simulator is running."""
     stop = "__import__('asyncio').get_running_loop().call_soon(signal.raise_signal, signal.SIGINT)"
-    page.edit("job-backoff", "from .objects", "import signal\nfrom .objects")
-    page.run(page.edit("job-backoff", RETURN, f"{stop}\n    {RETURN}"))
+    page.run(page.edit(*in_backoff(f"import signal\n{stop}")))
     output = page.evaluate(call)
     assert "KeyboardInterrupt" in output and "sandbox.run_for(300)" in output
     assert not re.search(r"^File ", output, re.MULTILINE), output
@@ -203,7 +226,7 @@ def test_another_error_keeps_the_frames_of_libraries(page):
 
 
 def test_a_loop_while_the_package_loads_is_stopped(page):
-    output = page.run(page.edit("job-backoff-settings", "BACKOFF_CAP =", "while True: pass\nA ="))
+    output = page.run(page.edit(*with_value("BACKOFF_CAP", "1\nwhile True: pass")))
     assert ENDLESS in output and "while True: pass" in output
 
 
@@ -212,33 +235,26 @@ def test_a_check_still_gives_its_own_verdict(page):
     assert f"Not yet: {ENDLESS}" in page.run("your-three-writes")
 
 
-@pytest.mark.parametrize(
-    "code",
-    [
-        f"{SLOW}analyze()",
-        f"{SLOW}for _ in range(2): job_backoff(1); analyze()",
-        f"{SLOW}async def slow(): analyze()\nawait concurrently([slow()])",
-        f"{SLOW}def hook(_): analyze()\ni = Informer()\ni.handlers.append(lambda *_: hook(0))\n"
-        "i.store('b/a', {'metadata': {'name': 'a', 'namespace': 'b', 'uid': 'c'}})",
-        f"exec({SLOW + 'analyze()'!r}, {{'__name__': None}})",
-        "table = [[job_backoff(1)] * 10 for _ in range(2_000_000)]\ndel table",
-        "from concurrent.futures import ThreadPoolExecutor as Pool\n"
-        "Pool().submit(check_manager, run, new_config, chapter=1, show=False).result();",
-    ],
-    ids=[
-        "alone",
-        "between calls",
-        "in a task",
-        "in a handler",
-        "in code without a module",
-        "many calls",
-        "a check in a thread",
-    ],
-)
-def test_a_slow_and_large_plain_cell_finishes(page, code):
-    assert page.evaluate(code) == ""
+SLOW_CELLS = {
+    "alone": f"{SLOW}analyze()",
+    "between calls": f"{SLOW}for _ in range(2): job_backoff(1); analyze()",
+    "in a task": f"{SLOW}async def slow(): analyze()\nawait concurrently([slow()])",
+    "in a handler": f"{SLOW}def hook(_): analyze()\ni = Informer()\n"
+    "i.handlers.append(lambda *_: hook(0))\n"
+    "i.store('b/a', {'metadata': {'name': 'a', 'namespace': 'b', 'uid': 'c'}})",
+    "in code without a module": f"exec({SLOW + 'analyze()'!r}, {{'__name__': None}})",
+    "many calls": "table = [[job_backoff(1)] * 10 for _ in range(2_000_000)]\ndel table",
+    "a check in a thread": "from concurrent.futures import ThreadPoolExecutor as Pool\n"
+    "Pool().submit(check_manager, run, new_config, chapter=1, show=False).result();",
+}
 
 
+@pytest.mark.parametrize("case", marked(SLOW_CELLS, usual=["between calls", "in a handler"]))
+def test_a_slow_and_large_plain_cell_finishes(page, case):
+    assert page.evaluate(SLOW_CELLS[case]) == ""
+
+
+@pytest.mark.full
 def test_a_pause_in_the_debugger_is_no_loop(page):
     """This debugger is as busy as one in which the reader evaluates something slow."""
     debugger = f"{SLOW}import bdb\nclass Busy(bdb.Bdb):\n    def user_line(self, frame):\n"

@@ -87,6 +87,7 @@ def differences(one, other):
     return {name: (one[name], other[name]) for name in one if one[name] != other[name]}
 
 
+@pytest.mark.full
 def test_editing_every_constant_live_equals_editing_the_files(tmp_path):
     shutil.copytree(ROOT / "kcm_lite", tmp_path / "kcm_lite")
     cells = []

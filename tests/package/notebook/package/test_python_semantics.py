@@ -10,7 +10,8 @@ from kcm_lite.workbook.edits import log_notices, with_drafts
 from kcm_lite.workbook.workbook import Workbook
 from tests.support import small_chapters
 from tests.support.blanks import BOOK, book_answer
-from tests.support.drafts import LOGGED, TEXTS, changed, extended
+from tests.support.definitions import starting_with
+from tests.support.drafts import LOGGED, extended
 from tests.support.front_end import Editor
 from tests.support.on_site import run
 
@@ -50,9 +51,7 @@ def test_no_answer_passes_with_the_books_function(cell_id, text):
 
 
 def test_an_example_on_the_site_shares_a_global_variable():
-    drafts = changed(
-        "track-again", "    active = ", "    global syncs\n    syncs += 1\n    active = "
-    )
+    drafts = starting_with("manage_job", "global syncs\nsyncs += 1", "track-again").draft()
     drafts["track-again"] += "\n\n\nsyncs = 0"
     drafts["job-scratch"] = """\
 import my_manager.job
@@ -68,8 +67,8 @@ print(my_manager.job.syncs)"""
 
 def test_the_books_example_keeps_a_variable_that_has_the_same_name():
     def lines(name):
-        counter = f"    global {name}\n    {name} += 1\n"
-        text = f"{name} = 0\n" + book_answer(5).replace('"""\n', f'"""\n{counter}', 1)
+        counter = starting_with("rolling_update", f"global {name}\n{name} += 1", "rolling-update")
+        text = f"{name} = 0\n" + counter.in_text(book_answer(5))
         return run("deployment-steps", **{"your-rolling-update": text})["text"].splitlines()
 
     notice = "This example assigns its own ready, so that is not my_manager.rollout.ready."
@@ -118,7 +117,7 @@ def test_an_undefined_name_gets_its_import():
     ],
 )
 def test_the_edited_cell_says_where_a_log_line_goes(above, line, has_notice):
-    text = above + TEXTS["track-again"].replace("    desired = ", f"    {line}\n    desired = ")
+    text = above + starting_with("manage_job", line, "track-again").draft()["track-again"]
     assert (NOTICE in run("track-again", **{"track-again": text}).get("warning", "")) == has_notice
     assert "warning" not in run("job-adopts", **{"track-again": text})
 
@@ -126,8 +125,9 @@ def test_the_edited_cell_says_where_a_log_line_goes(above, line, has_notice):
 def test_only_the_readers_log_lines_get_the_notice_in_jupyter(kernel, tmp_path):
     editor = Editor(kernel, "JupyterLab", tmp_path, BOOK, 1)
     editor.run("startup-setup")
-    assert NOTICE not in editor.run(editor.edit("log-failure", "a routine race", "a race"))
-    assert NOTICE in editor.run(editor.edit("log-failure", "log.debug", "log.info"))
+    editor.edit(*starting_with("log_failure", "mine = 1", "log-failure"))
+    assert NOTICE not in editor.run("log-failure")
+    assert NOTICE in editor.run(editor.edit("log-failure", "mine = 1", "log.info('mine')"))
 
 
 @pytest.mark.parametrize(

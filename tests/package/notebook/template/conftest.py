@@ -45,7 +45,8 @@ def serve():
 @pytest.fixture(
     params=[
         "sandbox",
-        *(pytest.param(n, marks=pytest.mark.slow) for n in ("serve", "control_plane")),
+        pytest.param("serve", marks=[pytest.mark.slow, pytest.mark.full]),
+        pytest.param("control_plane", marks=pytest.mark.slow),
     ]
 )
 def on_server(request, reader):

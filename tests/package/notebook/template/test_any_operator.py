@@ -17,7 +17,7 @@ from kcm_lite.workbook.cells import read_cells
 from tests.package.mini.workloads import crd
 from tests.support import guides
 from tests.support.project import unpack
-from tests.support.trials import chosen, trials
+from tests.support.trials import marked, trials
 
 pytestmark = pytest.mark.slow
 
@@ -329,16 +329,7 @@ CLAIMS = {
     "A missing dependency": "dependency",
     "A write that is never retried": "no retry",
 }
-USUAL_BUGS = [
-    "never scales",
-    "optional spec",
-    "trusts a hash",
-    "compares an empty field",
-    "long name",
-    "escalation",
-    "host name",
-    "file outside the package",
-]
+USUAL_BUGS = ["never scales", "escalation", "file outside the package"]
 
 
 def test_each_bug_that_the_guide_claims_to_find_is_planted(original):
@@ -347,7 +338,7 @@ def test_each_bug_that_the_guide_claims_to_find_is_planted(original):
     assert set(CLAIMS.values()) <= set(BUGS)
 
 
-@pytest.mark.parametrize("bug", chosen(BUGS, usual=USUAL_BUGS))
+@pytest.mark.parametrize("bug", marked(BUGS, usual=USUAL_BUGS))
 def test_a_bug_fails_with_its_cause(folder, bug):
     selection, message, *edits = BUGS[bug]
     for each in edits:
@@ -389,7 +380,7 @@ UNTRIED = {
 }
 
 
-@pytest.mark.parametrize("case", chosen(UNTRIED, usual=["ignored field", "no child", "no edit"]))
+@pytest.mark.parametrize("case", marked(UNTRIED, usual=["no child"]))
 def test_a_pass_says_what_it_has_not_shown(folder, case):
     selection, message, *edits = UNTRIED[case]
     for each in edits:
@@ -398,6 +389,7 @@ def test_a_pass_says_what_it_has_not_shown(folder, case):
     assert status == 0 and message in output, output
 
 
+@pytest.mark.full
 def test_many_optional_fields_neither_hide_a_bug_nor_cause_a_false_warning(folder):
     schemas = {"tls": "{type: object, properties: {host: {type: string}}}"}
     schemas |= {f"option{i}": "{type: string}" for i in range(14)}
@@ -423,6 +415,7 @@ def test_the_settings_allow_a_kept_child_and_a_changing_field(folder):
     assert status == 0, output
 
 
+@pytest.mark.full
 def test_the_settings_allow_history_a_singleton_and_a_field_that_is_not_edited(folder):
     for bug in "no pruning", "fixed name", "optional field":
         for each in BUGS[bug][2:]:
@@ -463,7 +456,7 @@ def use_operator(folder, name):
 CORRECT = ["database", "preview", "labeler", "cache", "app"]
 
 
-@pytest.mark.parametrize("name", chosen(CORRECT, usual=["database", "preview", "cache"]))
+@pytest.mark.parametrize("name", marked(CORRECT, usual=["database"]))
 def test_a_correct_operator_of_another_kind_passes(folder, name):
     lacks_cel = name == "database" and sys.version_info >= (3, 15)
     use_operator(folder, name)
@@ -473,6 +466,7 @@ def test_a_correct_operator_of_another_kind_passes(folder, name):
     assert status == 0 and ("skipped" in output) == lacks_cel, output
 
 
+@pytest.mark.full
 def test_a_claim_grows_with_the_storage_class_that_the_failure_gives(folder):
     use_operator(folder, "volume")
     status, output = run_tests(folder, "ends_like")
@@ -484,10 +478,11 @@ def test_a_claim_grows_with_the_storage_class_that_the_failure_gives(folder):
         re.search(r"apiVersion: storage(.+\n)+?allow.*", output)[0],
     )
     edit(folder, "tests/settings.py", "", 'PREREQUISITES = ["tests/storage.yaml"]')
-    status, output = run_tests(folder, trials("ends_like", full=""))
+    status, output = run_tests(folder, "")
     assert status == 0 and "no effect" not in output, output
 
 
+@pytest.mark.full
 def test_a_status_without_observed_generation_is_explained(folder):
     use_operator(folder, "cache")
     edit(folder, CRD, "observedGeneration", "other")
@@ -495,15 +490,17 @@ def test_a_status_without_observed_generation_is_explained(folder):
     assert status == 1 and "observedGeneration: {type: integer}" in output, output
 
 
+@pytest.mark.full
 def test_an_operator_that_deletes_old_jobs_is_told_about_history(folder):
     use_operator(folder, "schedule")
     status, output = run_tests(folder, "sibling")
     assert status == 1 and '"Job/*" to HISTORY' in output and "SINGLETON" not in output, output
     edit(folder, "tests/settings.py", "HISTORY = []", 'HISTORY = ["Job/*"]')
-    status, output = run_tests(folder, trials("sibling", full="not no_crash"))
+    status, output = run_tests(folder, "not no_crash")
     assert status == 0, output
 
 
+@pytest.mark.full
 def test_without_cel_the_tests_say_what_they_skip(folder):
     use_operator(folder, "database")
     edit(folder, "tests/settings.py", "", 'import sys\nsys.modules["cel_expr_python"] = None')
@@ -584,6 +581,7 @@ spec: {secretName: login, namespaceLabels: {tier: test}}
 """
 
 
+@pytest.mark.full
 def test_the_guides_recipes_and_a_cluster_scoped_kind_pass_unchanged(folder):
     for step in guides.steps(folder / "TOOLKIT.md"):
         step.run(folder)
@@ -619,10 +617,11 @@ def test_the_guides_recipes_and_a_cluster_scoped_kind_pass_unchanged(folder):
     edit(folder, RBAC, "websites/status", "shares/status")
     edit(folder, RBAC, "[configmaps]", "[configmaps, secrets, services, namespaces]")
     edit(folder, RBAC, "[apps]\n  resources: [deployments]", "[batch]\n  resources: [jobs]")
-    status, output = run_tests(folder, trials("not no_crash", full=""))
+    status, output = run_tests(folder, "")
     assert status == 0 and " 1 warning " in output and "sets no number" in output, output
 
 
+@pytest.mark.full
 def test_a_website_that_is_not_ready_shows_its_condition_and_not_the_lease(folder):
     edit(folder, CODE, '"name": "server",', '"name": "server", "command": ["false"],')
     status, output = run_tests(folder, "becomes_ready", "tests/test_website.py")
@@ -630,9 +629,11 @@ def test_a_website_that_is_not_ready_shows_its_condition_and_not_the_lease(folde
     assert "patched Deployment" in output and not re.search(r"\b[Ll]eases?\b", output), output
 
 
+@pytest.mark.full
 def test_a_worker_that_does_not_log_is_named_with_a_remedy_that_works(folder):
     workers = "my_manager/controller.py"
-    edit(folder, workers, 'log.debug("Syncing %s", SYNCING.get())', "pass  # no log")
+    (call,) = re.findall(r"log\.\w+\(.Syncing.*", (folder / workers).read_text())
+    edit(folder, workers, call, "pass  # no log")
     status, output = run_tests(folder, "it_settles")
     assert status == 1 and "your own `worker` does not log" in output, output
     edit(folder, workers, "pass  # no log", re.search(r"`(log\.debug.*)`", output)[1])

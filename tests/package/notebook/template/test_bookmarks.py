@@ -2,6 +2,7 @@
 
 import asyncio
 import itertools
+import re
 from collections import defaultdict
 from urllib.parse import parse_qs, urlsplit
 
@@ -25,7 +26,7 @@ async def test_a_quiet_watch_resumes_from_a_bookmark(rig):
         def stream(self, path):
             versions.append(int(parse_qs(urlsplit(path).query)["resourceVersion"][0]))
             if hasattr(rig.connection, "session"):  # it also sends a bookmark before a timeout
-                path = path.replace("timeoutSeconds=120", "timeoutSeconds=4")
+                path = re.sub(r"timeoutSeconds=\d+", "timeoutSeconds=4", path)
             return rig.connection.stream(path)
 
     lists, versions, informers = [], [], defaultdict(rig.reader.Informer)

@@ -5,6 +5,7 @@ import re
 import shutil
 from contextlib import ExitStack, closing
 from http.client import HTTPConnection
+from unittest.mock import patch
 
 import pytest
 import yaml
@@ -28,16 +29,21 @@ def api(tmp_path_factory):
         yield api
 
 
+@pytest.fixture(scope="module")
+def original(tmp_path_factory):
+    scratch = tmp_path_factory.mktemp("download")
+    with patch.object(library, "build", bytes):
+        return unpack(project.build(read_cells(), scratch), scratch)
+
+
 @pytest.fixture
-def folder(tmp_path, monkeypatch):
-    monkeypatch.setattr(library, "build", bytes)
-    return unpack(project.build(read_cells(), tmp_path), tmp_path)
+def folder(original, tmp_path):
+    return shutil.copytree(original, tmp_path / original.name)
 
 
 @pytest.fixture(scope="module")
-def kubeconfig(api, tmp_path_factory):
-    scratch = tmp_path_factory.mktemp("installed")
-    return install(api, unpack(project.build(read_cells(), scratch), scratch))
+def kubeconfig(api, original):
+    return install(api, original)
 
 
 def operator(folder, kubeconfig, *flags):
@@ -99,20 +105,24 @@ def test_the_metrics_count_syncs_and_errors(api, folder, kubeconfig):
 
 
 @pytest.mark.parametrize(
-    ("old", "new", "flag", "message"),
+    ("added", "flag", "message"),
     [
-        ("{GROUP}/v1", "{GROUP}/v2", "--log-level=info", "cannot list the kind Website"),
-        ('"Deployment")', '"Deployment", "Secret")', "--log-level=info", "secrets is forbidden"),
-        ("", "", "--leader-elect-resource-namespace=default", "cannot read the Lease"),
-        ("", "", "--metrics-bind-address=8080", "cannot listen on '8080' (it is not HOST:PORT)"),
-        ("", "", "--metrics-bind-address=127.0.0.1:70000", "cannot listen on"),
+        (
+            'API_VERSIONS["Website"] = f"{GROUP}/v2"',
+            "--log-level=info",
+            "cannot list the kind Website",
+        ),
+        ('CHILD_KINDS += ("Secret",)', "--log-level=info", "secrets is forbidden"),
+        ("", "--leader-elect-resource-namespace=default", "cannot read the Lease"),
+        ("", "--metrics-bind-address=8080", "cannot listen on '8080' (it is not HOST:PORT)"),
+        ("", "--metrics-bind-address=127.0.0.1:70000", "cannot listen on"),
     ],
 )
 def test_an_operator_that_cannot_work_exits_with_the_cause(
-    folder, kubeconfig, old, new, flag, message
+    folder, kubeconfig, added, flag, message
 ):
     path = folder / "my_manager/website.py"
-    path.write_text(path.read_text().replace(old, new))
+    path.write_text(f"{path.read_text()}\n{added}\n")
     with operator(folder, kubeconfig, flag) as process:
         assert process.wait(120) == 2
     log = (folder / "operator.log").read_text()

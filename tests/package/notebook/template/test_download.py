@@ -20,6 +20,7 @@ from kcm_lite.workbook.cells import Cell, CellError, read_cells
 from kcm_lite.workbook.workbook import Workbook
 from tests.support import guides
 from tests.support.controlplane import control_plane
+from tests.support.definitions import replaced
 from tests.support.notebooks import read
 from tests.support.operator import add_unrelated_config_maps, install, running
 from tests.support.project import unpack
@@ -273,6 +274,7 @@ def test_a_download_does_not_hide_an_installed_package(project, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="it reads /proc")
+@pytest.mark.full
 def test_on_a_real_server_with_100_mb_of_other_config_maps(project, tmp_path):
     folder = project(**NAMES)
     website = "/apis/web.acme.test/v1/namespaces/default/websites/blog"
@@ -310,5 +312,5 @@ def test_the_guides_outside_service_leaks_a_record_until_it_is_fixed(project):
     with pytest.raises(AssertionError, match=r"dns\.records/\* is extra"):
         python(folder, "-m", "pytest", "tests/test_dns.py")
     path = folder / "my_manager/dns.py"
-    path.write_text(path.read_text().replace("return dns.cr", "return dns.find(host) or dns.cr"))
+    path.write_text(replaced(path.read_text(), "return dns.cr", "return dns.find(host) or dns.cr"))
     python(folder, "-m", "pytest", "tests/test_dns.py")

@@ -15,7 +15,7 @@ from kcm_lite.workbook.cells import read_cells
 from tests.support.programs import require
 from tests.support.project import sh_blocks, unpack
 from tests.support.small_chapters import edition
-from tests.support.trials import evenly_spaced
+from tests.support.trials import evenly_spaced, marked
 
 pytestmark = pytest.mark.slow
 
@@ -54,7 +54,7 @@ def test_only_the_default_project_has_a_namespace(build, release, names):
     assert not re.search(r"deletes the namespace|remove the Namespace", readme)
 
 
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", marked(RELEASES, usual=[None]))
 def test_the_projects_tests_pass_without_the_namespace(build, release):
     folder = build(release, namespace="team")
     selection = "not test_manager and not crash and not image and not edit"

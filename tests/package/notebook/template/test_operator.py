@@ -19,6 +19,7 @@ from tests.support.small_chapters import edition
 pytestmark = pytest.mark.slow
 
 WAIT, GENERATION = "--timeout=5m", "--output=jsonpath={.metadata.generation}"
+UNKNOWN_VERSION = '\nAPI_VERSIONS["Website"] = f"{GROUP}/v2"\n'
 eventually = partial(operator.eventually, timeout=300, interval=0.5)
 
 
@@ -51,6 +52,7 @@ def build(cells, scratch, edition=None):
     return folder
 
 
+@pytest.mark.full
 def test_the_operator_replaces_the_released_one_and_survives_the_loss_of_its_pods(node, tmp_path):
     folder = build(read_cells(), tmp_path / "new")
     released = build(edition("ad94f52").cells, tmp_path / "released", edition("ad94f52"))
@@ -100,7 +102,7 @@ def test_the_operator_replaces_the_released_one_and_survives_the_loss_of_its_pod
     # This version starts, but could never do its work, so it must not replace the running one.
     (website,) = folder.glob("image/lib/*/site-packages/my_manager/website.py")
     working = website.read_text()
-    website.write_text(working.replace("{GROUP}/v1", "{GROUP}/v2"))
+    website.write_text(working + UNKNOWN_VERSION)
     own("rollout", "restart", "deployment/my-operator")
     (broken,) = eventually(lambda: pod_names() - pods)
     restarts = "--output=jsonpath={.status.containerStatuses[0].restartCount}"

@@ -27,6 +27,11 @@ ROOTS = {"websites": "/apis/example.com/v1", "deployments": "/apis/apps/v1"}
 WEBSITE = {"apiVersion": "example.com/v1", "kind": "Website", "metadata": {"name": "blog"}}
 REAL = pytest.param("real", marks=pytest.mark.slow)
 only_real = pytest.mark.parametrize("cluster", [REAL], indirect=True)
+real_in_the_full_run = pytest.mark.parametrize(
+    "cluster",
+    ["sandbox", pytest.param("real", marks=[pytest.mark.slow, pytest.mark.full])],
+    indirect=True,
+)
 
 
 class Cluster:
@@ -240,6 +245,7 @@ def test_a_restored_website_adopts_its_objects_and_is_deleted_as_usual(cluster):
         assert not cluster.get(cluster.record)
 
 
+@real_in_the_full_run
 def test_a_fight_with_an_autoscaler_slows_down_and_names_it(cluster):
     def fight():
         nonlocal repairs
@@ -276,6 +282,7 @@ def test_a_long_fight_costs_about_one_repair_a_minute(cluster):
         assert cluster.replicas() == 4
 
 
+@real_in_the_full_run
 def test_creating_the_same_website_again_and_again_is_not_a_fight(cluster):
     with cluster.operator():
         for _ in range(8):
@@ -288,6 +295,7 @@ def test_creating_the_same_website_again_and_again_is_not_a_fight(cluster):
 
 
 @pytest.mark.parametrize("child", ["configmaps/blog", "deployments/blog", "record"])
+@real_in_the_full_run
 def test_the_condition_names_the_finalizer_of_a_terminating_child(cluster, child):
     ref = cluster.record if child == "record" else child
     with cluster.operator():
@@ -303,6 +311,7 @@ def test_the_condition_names_the_finalizer_of_a_terminating_child(cluster, child
         cluster.wait_for_reason("RollingOut" if "deployments" in ref else "RolledOut")
 
 
+@real_in_the_full_run
 def test_the_condition_says_that_the_deployment_is_paused(cluster):
     with cluster.operator():
         cluster.create_website()
@@ -315,6 +324,7 @@ def test_the_condition_says_that_the_deployment_is_paused(cluster):
         assert cluster.wait_for_reason("Paused")["status"] == "False"
 
 
+@real_in_the_full_run
 def test_a_status_update_keeps_the_record_of_who_owns_the_spec(cluster):
     with cluster.operator():
         cluster.create_website()

@@ -45,6 +45,7 @@ def running_operator(folder, kubeconfig):
     return running(folder, kubeconfig, *command)
 
 
+@pytest.mark.full
 def test_the_files_that_fix_prune_work_in_the_release_that_needs_them(tmp_path, monkeypatch):
     monkeypatch.setattr(library, "build", bytes)
     new, old = unpack(project.build(read_cells(), tmp_path), tmp_path), tmp_path / "old"
