@@ -69,6 +69,7 @@ def test_the_files_and_commands_work(folder):
     guides.follow(PAGE, folder)
 
 
+@pytest.mark.full
 def test_the_command_works_on_a_real_api_server(folder):
     require("kubectl")
     for step in guides.steps(PAGE):
@@ -86,7 +87,11 @@ def test_the_command_works_on_a_real_api_server(folder):
 
 
 @pytest.mark.parametrize(
-    ("file", "namespace"), [("cluster-role.yaml", "kube-public"), ("role.yaml", "team-a")]
+    ("file", "namespace"),
+    [
+        pytest.param("cluster-role.yaml", "kube-public", marks=pytest.mark.full),
+        ("role.yaml", "team-a"),
+    ],
 )
 def test_the_roles_work_as_printed(folder, file, namespace):
     require("kubectl")

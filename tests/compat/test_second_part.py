@@ -18,7 +18,7 @@ from tests.support.notebooks import (
     site_request,
     solve_exercises,
 )
-from tests.support.trials import chosen
+from tests.support.trials import chosen, marked
 
 pytestmark = pytest.mark.slow
 
@@ -51,7 +51,7 @@ def edit(path, old, new):
     nbformat.write(notebook, path)
 
 
-@pytest.mark.parametrize("case", NOTEBOOKS)
+@pytest.mark.parametrize("case", marked(NOTEBOOKS, usual=[f"0.15.3-3ea6caea/{VOLUMES}", INFORMERS]))
 def test_a_stored_notebook_runs(case, tmp_path):
     release, _, name = case.partition("/")
     path = unpack(ROOT / "releases" / release / "second_part.zip", tmp_path, name) / name

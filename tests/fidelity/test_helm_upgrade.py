@@ -31,6 +31,7 @@ from tests.support.manifests import helm_hook as hook
 from tests.support.programs import require
 from tests.support.serve import collection_of
 from tests.support.simulate import container, edited, save, simulate, upgrade
+from tests.support.trials import marked
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_tmp_path")]
 
@@ -174,7 +175,7 @@ def simulated_writes(cluster):
     ]
 
 
-@pytest.mark.parametrize("case", CASES)
+@pytest.mark.parametrize("case", marked(CASES, usual=["order and deletion", "failed hook"]))
 def test_the_writes_are_those_of_helm(case, control_plane, namespace, tmp_path):
     status, old, new = CASES[case]
     client = prepared(control_plane, namespace)
@@ -227,7 +228,12 @@ MERGES = {
 
 
 @pytest.mark.parametrize(
-    ("case", "tool"), [*((case, "helm") for case in MERGES), ("a repeated variable", "helm3")]
+    ("case", "tool"),
+    [
+        ("to Recreate", "helm"),
+        *(pytest.param(c, "helm", marks=pytest.mark.full) for c in MERGES if c != "to Recreate"),
+        ("a repeated variable", "helm3"),
+    ],
 )
 def test_objects_are_merged_as_by_helm(case, tool, control_plane, namespace, tmp_path):
     old, new = MERGES[case]
@@ -266,7 +272,10 @@ def check_chart(old, folder, *options):
 
 
 @pytest.mark.parametrize(
-    "case", ["kind", "version", "unused version", "pre-upgrade", "post-upgrade", "crds"]
+    "case",
+    marked(
+        ["kind", "version", "unused version", "pre-upgrade", "post-upgrade", "crds"], usual=["kind"]
+    ),
 )
 def test_a_crd_arrives_with_its_resource(case, control_plane, namespace, tmp_path):
     client, v1, resource = prepared(control_plane, namespace), crd(namespace, {}), widget(namespace)
@@ -314,10 +323,14 @@ UNNAMED = config_map() | {"metadata": {"generateName": "a-"}}
     ("new", "tool", "code"),
     [
         (UNNAMED, "helm", 1),
-        (hook(UNNAMED, "pre-install"), "helm", 0),
-        (hook(UNNAMED, "pre-upgrade"), "helm3", 1),
-        (hook(UNNAMED, "post-upgrade", "hook-failed"), "helm", 1),
-        (hook(UNNAMED, "post-upgrade", "hook-failed"), "helm3", 0),
+        pytest.param(hook(UNNAMED, "pre-install"), "helm", 0, marks=pytest.mark.full),
+        pytest.param(hook(UNNAMED, "pre-upgrade"), "helm3", 1, marks=pytest.mark.full),
+        pytest.param(
+            hook(UNNAMED, "post-upgrade", "hook-failed"), "helm", 1, marks=pytest.mark.full
+        ),
+        pytest.param(
+            hook(UNNAMED, "post-upgrade", "hook-failed"), "helm3", 0, marks=pytest.mark.full
+        ),
     ],
 )
 def test_an_object_has_no_name(new, tool, code, control_plane, namespace, tmp_path):
@@ -330,7 +343,7 @@ def test_an_object_has_no_name(new, tool, code, control_plane, namespace, tmp_pa
     assert check_chart([BEFORE], tmp_path, "--apply-with", tool).code == code
 
 
-@pytest.mark.parametrize("tool", ["helm", "helm3"])
+@pytest.mark.parametrize("tool", marked(["helm", "helm3"], usual=["helm"]))
 def test_a_key_that_leaves_string_data_is_kept(tool, control_plane, namespace, tmp_path):
     client, old, new = prepared(control_plane, namespace), secret(a="1", b="2"), secret(a="1")
     flag = f"--server-side={str(tool == 'helm').lower()}"
@@ -345,7 +358,9 @@ def claim(name):
     return manifest("v1", "PersistentVolumeClaim", name, spec=storage)
 
 
-@pytest.mark.parametrize("case", ["same chart", "renamed", "mixed", "takeover"])
+@pytest.mark.parametrize(
+    "case", marked(["same chart", "renamed", "mixed", "takeover"], usual=["same chart"])
+)
 def test_only_the_objects_of_the_release_are_deleted(case, control_plane, namespace, tmp_path):
     client = prepared(control_plane, namespace)
     env = {"PATH": os.environ["PATH"], "HOME": str(tmp_path), "KUBECONFIG": str(client.kubeconfig)}

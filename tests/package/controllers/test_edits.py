@@ -148,6 +148,7 @@ def test_an_unchanged_file_is_not_parsed(module_file, monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.full
 def test_an_exported_edit_applies_to_a_large_cluster_and_in_the_browser(edited, tmp_path):
     assert outcome(without_sources(edited, tmp_path / "before")) == [20, 20, 20, []]
     python(edited, "tools/tangle.py")

@@ -11,6 +11,7 @@ import pytest
 from kcm_lite import workload
 from tests.support.plugin import run_pytest
 from tests.support.programs import require
+from tests.support.trials import marked
 
 pytestmark = pytest.mark.slow
 
@@ -148,7 +149,7 @@ def test_the_example_fails_a_change_whose_rollout_dips(tmp_path: Path) -> None:
     assert "available pods, expected at least 8" in said
 
 
-@pytest.mark.parametrize("cure", ["command", "name", "nothing"])
+@pytest.mark.parametrize("cure", marked(["command", "name", "nothing"], usual=["command"]))
 def test_the_example_passes_a_change_that_cures_its_base(tmp_path, cure):
     def write(command, name):
         job = workload("Job", name, command=command, backoffLimit=0, ttlSecondsAfterFinished=1)
@@ -200,7 +201,9 @@ def test_skipped(runs_afterward):
 """
 
 
-@pytest.mark.parametrize("fixture", ["kcm_cluster", "kcm_served", "kcm_namespace"])
+@pytest.mark.parametrize(
+    "fixture", ["kcm_cluster", pytest.param("kcm_served", marks=pytest.mark.full), "kcm_namespace"]
+)
 def test_a_test_fails_if_a_certain_fault_never_fires(tmp_path, fixture):
     (tmp_path / "test_it.py").write_text(UNFIRED.replace("CLUSTER", fixture))
     _, said = run_pytest(tmp_path)

@@ -61,7 +61,8 @@ def test_the_quota_controller():
 WITH_REVISIONS = {"statefulset": stateful_set(1, "web"), "daemonset": daemon_set("web")}
 
 
-@pytest.mark.parametrize("kind", chosen(WITH_REVISIONS, usual=["statefulset"]))
+@pytest.mark.parametrize("kind", WITH_REVISIONS)
+@pytest.mark.full
 def test_a_stale_cache_gives_two_revisions_one_number_as_it_does_upstream(kind):
     steps = [
         lambda cluster: cluster.apply(WITH_REVISIONS[kind]),

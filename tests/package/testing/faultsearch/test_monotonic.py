@@ -12,6 +12,7 @@ from kcm_lite.mini.client import APIError, ignoring, list_all, path_of
 from kcm_lite.mini.controller import Controller
 from kcm_lite.mini.objects import changed
 from tests.support.manifests import widget
+from tests.support.trials import marked
 from tests.support.widget_search import create, delete, search_controller
 
 pytestmark = pytest.mark.filterwarnings("ignore:kcm-lite. only")
@@ -170,7 +171,7 @@ def renumbered(fault, steps, original):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(len(EXTRA_STEPS)))
+@pytest.mark.parametrize("seed", marked(range(len(EXTRA_STEPS)), usual=[4]))
 @pytest.mark.parametrize("bug", BUGS)
 def test_more_steps_hide_no_fault(bug, seed):
     rng, (first, second) = random.Random(f"{bug}/{seed}"), BUGS[bug]

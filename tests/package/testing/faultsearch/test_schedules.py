@@ -9,7 +9,7 @@ import pytest
 from kcm_lite.mini.client import ignoring
 from kcm_lite.mini.objects import timestamp
 from tests.package.testing.faultsearch.cronjob_operator import search_cronjobs, seconds
-from tests.support.trials import chosen
+from tests.support.trials import marked
 from tests.support.widget_search import CREATE, KEY, change, create, delete, report, search
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:kcm-lite. only")]
@@ -51,10 +51,9 @@ def backups(period, bug="", style="cron", duration=10):
 SCHEDULES = [(60, "waits"), (60, "polls"), (60, "drifts"), (70, "cron"), (130, "age")]
 
 
-@pytest.mark.parametrize(
-    ("period", "style"), chosen(SCHEDULES, usual=[(60, "drifts"), (70, "cron")])
-)
-def test_a_correct_schedule_passes(period, style):
+@pytest.mark.parametrize("schedule", marked(SCHEDULES, usual=[(70, "cron")]), ids=str)
+def test_a_correct_schedule_passes(schedule):
+    period, style = schedule
     sync = backups(period, style=style)
     summary = search(sync, [CREATE, change], controllers=["job"], leader_elect=True)
     assert re.search("Work on timers, tested .* step 1 until .* step 2 until", summary)
@@ -74,6 +73,7 @@ def test_a_bug_is_reported_with_its_fault(period, bug, fault, cause):
     assert text.startswith("1 of 1 faults changed") and cause in text
 
 
+@pytest.mark.full
 def test_a_cronjob_operator_that_catches_up_and_keeps_one_job():
     assert "Work on timers" in search_cronjobs(420)
     for bug, fault in (("status", "crash-before:6"), ("timer", "crash:2")):
@@ -81,7 +81,14 @@ def test_a_cronjob_operator_that_catches_up_and_keeps_one_job():
             search_cronjobs(420, bug, replay=fault)
 
 
-@pytest.mark.parametrize(("period", "has_history"), [(420, False), (420, True), (660, False)])
+@pytest.mark.parametrize(
+    ("period", "has_history"),
+    [
+        pytest.param(420, False, marks=pytest.mark.full),
+        (420, True),
+        pytest.param(660, False, marks=pytest.mark.full),
+    ],
+)
 def test_a_delayed_activation_can_record_its_time_in_any_format(period, has_history):
     async def sync(controller, widget):
         now, status = controller.client.now(), widget.get("status", {})
