@@ -11,10 +11,11 @@ import pytest
 from playwright.sync_api import Browser, BrowserContext, Page, expect, sync_playwright
 
 from kcm_book.page_lists import HOUSE_PAGES
-from tests.support.browser import FLAGS, TIMEOUT, FileServer, new_context
+from kcm_lite.workbook.cells import NOTEBOOKS
+from tests.support.browser import FLAGS, NO_PYTHON, TIMEOUT, FileServer, new_context
 from tests.support.programs import chromium, unavailable
 from tests.support.tools import ROOT
-from tests.support.trials import chosen, trials
+from tests.support.trials import chosen, marked, trials
 from tools import serve
 
 # V8 optimizes Pyodide in the background at every start, which costs more than a short test gains.
@@ -29,6 +30,10 @@ KINDS_OF_PAGE = [
     "book/reference/api/client.html",
     "search.html",
 ]
+HEATMAP = "book/kubernetes/10_scale_down.html"
+ON_A_DESKTOP = ["book/index.html", "book/4_job.html", "book/kubernetes/07_informers.html"]
+CHAPTERS = [f"book/{name}.html" for name in NOTEBOOKS if f"book/{name}.ipynb" in HOUSE_PAGES]
+ON_A_PHONE = [*KINDS_OF_PAGE, HEATMAP, *CHAPTERS]
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -36,15 +41,17 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    """Run a test for each ``page_path`` but the sources, or for a ``chosen_page`` of each kind."""
-    for name in {"page_path", "chosen_page"}.intersection(metafunc.fixturenames):
+    """Run a test for each page but the sources. The usual run opens only some in a browser."""
+    for name in {"page_path", "desktop_page", "phone_page"}.intersection(metafunc.fixturenames):
         site = Path(metafunc.config.getoption("site"))
         pages = [path for path in built_pages(site) if not path.startswith("_modules/")]
         # An author's own page needs only to build.
         in_house_style = {f"{page.rpartition('.')[0]}.html" for page in HOUSE_PAGES}
         pages = [path for path in pages if path in in_house_style or "/" not in path]
-        if pages and name == "chosen_page":
-            pages = chosen(pages, usual=KINDS_OF_PAGE)
+        if pages and name == "desktop_page":
+            pages = marked(chosen(pages, usual=KINDS_OF_PAGE), usual=ON_A_DESKTOP)
+        elif pages and name == "phone_page":
+            pages = marked(pages, usual=ON_A_PHONE)
         metafunc.parametrize(name, pages or ["(the book is not built: run make book)"])
 
 
@@ -171,6 +178,12 @@ class Watched:
 def context(browser: Browser) -> Iterator[BrowserContext]:
     with new_context(browser, viewport={"width": 1280, "height": 900}) as context:
         yield context
+
+
+@pytest.fixture
+def without_python(context: BrowserContext) -> None:
+    """For a test that edits cells, but runs none."""
+    context.add_init_script(NO_PYTHON)
 
 
 @pytest.fixture

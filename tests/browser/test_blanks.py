@@ -1,6 +1,5 @@
 """The reader writes a chapter's central fix on the site, or reads on with the book's."""
 
-import json
 import zipfile
 
 import pytest
@@ -32,6 +31,7 @@ def verdict_style(cell):
     )
 
 
+@pytest.mark.full
 def test_a_failed_exercise_is_not_called_done(reader):
     reader.open(4)
     cell = reader.edit("job-exercise-time", "raise NotImplementedError", "return 0")
@@ -55,6 +55,7 @@ def test_a_wrong_answer_shows_its_failing_case_and_the_corrected_one_is_download
     reader.open(6)
     blank, book = reader.cell("your-expectations"), reader.cell("expect-creations")
     assert "Not yet: the key must wait" in blank.run(WRONG)
+    expect(blank.root.get_by_role("status").first).to_have_text("Not yet. See the feedback below.")
     assert "Case: " in blank.result.locator(".kcm-not-passed").inner_text()
     assert blank.result.locator(".kcm-film").count() == 0 and book.root.is_hidden()
     failed = verdict_style(blank)
@@ -75,7 +76,8 @@ def test_a_wrong_answer_shows_its_failing_case_and_the_corrected_one_is_download
     reader.open(7)
     wheel, _ = reader.cell("closing-download").download(tmp_path)
     source = zipfile.Path(wheel, "my_manager/expectations.py").read_text()
-    assert "        self.queue.add_after(key, my_wait)\n" in source and "remaining" not in source
+    assert "        self.queue.add_after(key, my_wait)\n" in source
+    assert source.count("def creations_satisfied") == 1
 
 
 def test_a_reader_who_writes_nothing_needs_no_python(reader):
@@ -96,9 +98,7 @@ def test_a_reader_who_writes_nothing_needs_no_python(reader):
 def test_an_edit_to_a_cell_that_no_longer_exists_is_shown(reader):
     reader.open(8)
     for cell_id in "replicaset-exercise-waste", "ensure", "slow-start":
-        draft = json.dumps({"code": f"mine = '<b>{cell_id}'", "base": ""})
-        key = f"kcm-draft:{reader.folder}#{cell_id}"
-        reader.page.evaluate("(args) => localStorage.setItem(...args)", [key, draft])
+        reader.store_draft(cell_id, {"code": f"mine = '<b>{cell_id}'", "base": ""})
     reader.page.reload()
     dropped = reader.choose("Edits").locator("ul", has_text="Set this edit aside")
     for button in dropped.get_by_role("button", name="Show").all():

@@ -4,6 +4,7 @@ import pytest
 from playwright.sync_api import expect
 
 from kcm_lite.notebook.calls.names import SOURCE
+from tests.support.definitions import replaced
 from tests.support.livecell import Cell
 
 pytestmark = pytest.mark.book
@@ -66,7 +67,7 @@ def test_find_unfolds_the_way_to_each_match_on_a_phone(page):
 @pytest.mark.usefixtures("built_with_python")
 def test_an_edited_story_draws_a_new_tree_whose_text_stays_text(page):
     cell = Cell(page, {"id": "deleted-pod"})
-    cell.run(cell.code.input_value().replace('delete(f"pod/{pod}")', 'scale("rs/web", 8)'))
+    cell.run(replaced(cell.code.input_value(), 'delete(f"pod/{pod}")', 'scale("rs/web", 8)'))
     tree = cell.result.locator(".kcm-calls")
     expect(tree).to_contain_text("slowStartBatch(7)")
     expect(tree).not_to_contain_text("The recording has no call")
@@ -77,7 +78,7 @@ def test_an_edited_story_draws_a_new_tree_whose_text_stays_text(page):
     expect(tree.locator(".kcm-calls-skipped").first).to_have_text("except ShutDown:")
 
     cell = Cell(page, {"id": "startup"})
-    cell.run(cell.code.input_value().replace('job")', 'job", "--cluster-name=<img src=x>")'))
+    cell.run(replaced(cell.code.input_value(), 'job")', 'job", "--cluster-name=<img src=x>")'))
     expect(cell.result).to_contain_text("--cluster-name=<img src=x>")
     assert cell.result.locator("img").count() == 0
 

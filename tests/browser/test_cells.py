@@ -9,10 +9,11 @@ from playwright.sync_api import expect
 
 from kcm_book.page_lists import LESSONS
 from tests.support.browser import moved_pages
+from tests.support.definitions import replaced
 from tests.support.livecell import ON_DEMAND, Cell
 from tests.support.notebooks import runnable_examples
 from tests.support.tools import ROOT
-from tests.support.trials import chosen
+from tests.support.trials import chosen, marked
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
@@ -61,11 +62,12 @@ def cell(page):
     return Cell(page, tagged(CHAPTER, "exercise")[0])
 
 
+@pytest.mark.full
 def test_a_readers_own_yaml_becomes_a_plot(watched):
     guide = "guides/use_the_python_library"
     watched.page.goto(f"{watched.origin}book/{guide}.html")
     cell = Cell(watched.page, {"id": "library-apply"})
-    cell.run(cell.code.input_value().replace("shop", "mine"))
+    cell.run(replaced(cell.code.input_value(), "shop", "mine"))
     expect(cell.result.locator(".gtitle")).to_contain_text("mine")
     watched.check()
 
@@ -76,10 +78,11 @@ def examples(chapter):
 
 
 WITH_LIVE_CELLS = [name for name in NOTEBOOKS if f"book/{name}.ipynb" in LESSONS]
-USUAL = ["kubernetes/11_job_in_depth", "kubernetes/22_cronjob"]  # the second needs time zones
+WITH_TIME_ZONES = "kubernetes/22_cronjob"
+TRIED = chosen(WITH_LIVE_CELLS, usual=["kubernetes/11_job_in_depth", WITH_TIME_ZONES])
 
 
-@pytest.mark.parametrize("chapter", chosen(WITH_LIVE_CELLS, usual=USUAL))
+@pytest.mark.parametrize("chapter", marked(TRIED, usual=[WITH_TIME_ZONES]))
 def test_every_live_cell_runs_in_the_browser(watched, chapter):
     """Solutions pass, suggested edits apply, and other cells print what the book shows."""
     watched.page.goto(f"{watched.origin}book/{chapter}.html")
@@ -100,7 +103,7 @@ def test_every_live_cell_runs_in_the_browser(watched, chapter):
             exported, old, new = suggested_edit(chapter, source)
             code = Cell(watched.page, exported).code
             shipped = code.input_value()
-            code.fill(shipped.replace(old, new))
+            code.fill(replaced(shipped, old, new))
             output = cell.run()
             assert "your edit" in output, output
             assert cell.lines() == preview
@@ -148,7 +151,7 @@ def test_an_edit_changes_the_plot_and_a_broken_edit_blocks_no_exercise(shared_ce
     assert "your edit" in exported.run(f"{original}\nUNUSED = 1")
     shipped, edited = exported.lines()
     assert edited == shipped
-    exported.run(original.replace(old, new))
+    exported.run(replaced(original, old, new))
     shipped, edited = exported.lines()
     assert edited != shipped
 
@@ -165,6 +168,7 @@ def test_an_edit_changes_the_plot_and_a_broken_edit_blocks_no_exercise(shared_ce
     assert "suggested edit" in experiment.run()
 
 
+@pytest.mark.full
 def test_an_edit_reaches_the_examples_below_until_it_is_reset(shared_cell):
     page = shared_cell.page
     exported = Cell(page, {"id": "edf2d2f6"})
@@ -175,7 +179,7 @@ def test_an_edit_reaches_the_examples_below_until_it_is_reset(shared_cell):
     expect(widget).to_contain_text("its controls work here, with the book's code")
     assert "201 201 403\n" in below.run()
 
-    exported.code.fill(exported.code.input_value().replace("SIZE = 1", "SIZE = 5"))
+    exported.code.fill(replaced(exported.code.input_value(), "SIZE = 1", "SIZE = 5"))
     expect(below.result).to_contain_class("kcm-before-edits")
     assert "without your edits" in widget.evaluate(label)
     assert above.root.evaluate(label) == "none"
@@ -275,6 +279,7 @@ def test_python_restarts_after_a_failed_download_and_after_a_crash(context, addr
     assert cell.run("6 * 7") == "42\n"
 
 
+@pytest.mark.usefixtures("without_python")
 def test_a_draft_survives_a_reload_and_a_reset_can_be_undone(page, cell):
     other = Cell(page, tagged(CHAPTER, "experiment")[0])
     original, untouched = cell.code.input_value(), other.code.input_value()
@@ -311,6 +316,7 @@ def test_drafts_from_the_chapters_old_addresses_are_kept(page):
         assert f"kcm-draft:/{name}#{source['id']}" not in keys, "it would return after an undo"
 
 
+@pytest.mark.usefixtures("without_python")
 def test_a_draft_of_a_changed_cell_is_kept_and_flagged(page, cell):
     cell.code.fill("mine = 1")
     updated = page.request.get(page.url).text().replace("NotImplementedError", "Updated")
@@ -323,6 +329,7 @@ def test_a_draft_of_a_changed_cell_is_kept_and_flagged(page, cell):
     assert not cell.notice.is_visible()
 
 
+@pytest.mark.full
 def test_a_live_cell_of_an_authors_page_runs_alone(page, cell):
     unmarked = page.request.get(page.url).text().replace(" data-lesson", "")
     page.route(page.url, lambda route: route.fulfill(body=unmarked, content_type="text/html"))
@@ -330,6 +337,7 @@ def test_a_live_cell_of_an_authors_page_runs_alone(page, cell):
     assert "NameError" in cell.run("pod_quota(1)")
 
 
+@pytest.mark.usefixtures("without_python")
 def test_a_second_tab_follows_the_draft(page, cell):
     second = Cell(page.context.new_page(), tagged(CHAPTER, "exercise")[0])
     second.page.goto(page.url)
@@ -337,6 +345,7 @@ def test_a_second_tab_follows_the_draft(page, cell):
     cell.root.filter(has_text="mine = 2").wait_for()
 
 
+@pytest.mark.usefixtures("without_python")
 def test_editing_works_without_storage(context, address):
     context.add_init_script(
         "Object.defineProperty(window, 'localStorage', {get() { throw new Error('blocked'); }})"
@@ -350,6 +359,7 @@ def test_editing_works_without_storage(context, address):
     assert cell.code.input_value() == "mine = 1"
 
 
+@pytest.mark.usefixtures("without_python")
 def test_the_keyboard_indents_and_is_never_trapped(page, cell):
     def after(*keys):
         for key in keys:
@@ -375,6 +385,7 @@ def test_the_keyboard_indents_and_is_never_trapped(page, cell):
     expect(cell.code).not_to_be_focused()
 
 
+@pytest.mark.usefixtures("without_python")
 def test_a_long_line_does_not_widen_the_page(page, cell):
     """A tablet scrolls to the caret, and a phone wraps the line."""
     cell.open_editor()

@@ -5,7 +5,9 @@ import re
 import pytest
 from playwright.sync_api import expect
 
+from tests.support.definitions import starting_with
 from tests.support.livecell import Reader
+from tests.support.trials import marked
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
@@ -25,7 +27,7 @@ def hold(page, name):
     return routes
 
 
-@pytest.mark.parametrize("width", [380, 1280])
+@pytest.mark.parametrize("width", marked([380, 1280], usual=[380]))
 def test_the_first_selection_stays_and_nothing_moves(reader, width):
     page = reader.page
     hold(page, "contents.json")
@@ -100,7 +102,7 @@ def test_a_failed_download_leaves_a_plain_field_until_the_next_click(watched):
 def test_the_editor_and_the_files_know_the_readers_package(reader):
     page = reader.page
     reader.open(3)
-    reader.edit("slow-start", "batch = 1", "batch = 2  # <b>")
+    reader.edit(*starting_with("create_pods", "mine = 2  # <b>", "slow-start"))
     cell = reader.cell("replicaset-scratch")
     cell.open_editor()
     cell.code.fill("async def f(controller):\n    print('🙂', missing, create_pods)")
@@ -120,10 +122,10 @@ def test_the_editor_and_the_files_know_the_readers_package(reader):
     page.get_by_label("Definition", exact=True).select_option(label="create_pods")
     expect(found.get_by_role("link")).to_have_attribute("href", "#cell-slow-start")
     page.locator(".kcm-files summary", has_text="pods.py").click()
-    expect(page.locator(".kcm-file .kcm-changed")).to_have_text(["batch = 2  # <b>"] * 2)
-    reader.edit("slow-start", "batch = 2", "batch = (")
+    expect(page.locator(".kcm-file .kcm-changed")).to_have_text(["mine = 2  # <b>"] * 2)
+    reader.edit("slow-start", "mine = 2", "mine = (")
     expect(page.locator(".kcm-file-browser")).to_contain_text("pods.py (chapter 3) is left out")
-    reader.edit("slow-start", "batch = (", "batch = 3")
+    reader.edit("slow-start", "mine = (", "mine = 3")
 
     cell.code.fill("spinning = True\nprint('started')\nwhile spinning: pass")
     page.keyboard.press("Control+Enter")

@@ -18,11 +18,13 @@ from kcm_lite.notebook.chapter.blanks import WITHOUT_KERNEL
 from kcm_lite.viz.explorer import MIME
 from kcm_lite.viz.jupyter import HEIGHT
 from tests.support import notebooks as support
+from tests.support.definitions import with_body
 from tests.support.go_server import go_server
 from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
+from tests.support.livecell import BUTTON
 from tests.support.plots import TRACES, wait_until
 from tests.support.tools import ROOT, code, text, write_notebook
-from tests.support.trials import CHECKS, SKIPPED_CHECKS, chosen
+from tests.support.trials import CHECKS, SKIPPED_CHECKS, chosen, marked
 
 pytestmark = pytest.mark.book
 
@@ -149,8 +151,10 @@ def wait_for_plot(explorer: Locator, values: list[int]) -> None:
     wait_until(explorer, f"(box, values) => String({drawn}) === String(values)", values)
 
 
-def test_the_notebooks_run_in_the_chosen_environment(page, run_all):
+def test_a_film_plays_in_a_notebook_of_the_chosen_environment(page, run_all):
     run_all("film.ipynb")
+    page.locator(".kcm-film").get_by_role("button", name="One step forward").click()
+    page.locator('[data-place="dirty"]', has_text="a-key").wait_for()
     python = os.environ.get("KCM_LITE_KERNEL_PYTHON", sys.executable)
     edit = ["a", "work_queue(trace)", "import sys; print(sys.prefix)"]
     assert Path(page.evaluate(RUN_CELL, edit).strip()) == Path(python).parents[1]
@@ -193,12 +197,16 @@ def test_a_plot_follows_its_controls(page, run_all):
     explorer.get_by_text("It grows.").wait_for()
 
 
-def test_plots_fit_the_notebook_and_links_open_rendered(page, run_all):
+def test_plots_fit_the_notebook_and_offer_no_upload_and_links_open_rendered(page, run_all):
     run_all("plots.ipynb")
     page.get_by_text("Two bars.", exact=True).wait_for()
     for number in range(2):
         cell = page.locator(".jp-CodeCell").nth(number)
         wait_until(cell.locator(".jp-OutputArea-output").first, FILLED)
+        buttons = cell.locator(".modebar-btn")
+        buttons.first.wait_for(state="attached")
+        titles = buttons.evaluate_all("all => all.map((button) => button.dataset.title)")
+        assert not [title for title in titles if "Share" in title]
         # This is how a theme sets the text colour.
         cell.evaluate("(cell) => cell.style.setProperty('--jp-content-font-color1', 'white')")
         white = "getComputedStyle(cell.querySelector('.xtick text')).fill === 'rgb(255, 255, 255)'"
@@ -215,15 +223,6 @@ def test_the_file_browser_opens_markdown_rendered(page):
     page.evaluate(CLOSE_SUMMARY)
 
 
-def test_no_plot_offers_to_upload_itself(page, run_all):
-    run_all("plots.ipynb")
-    for number in range(2):
-        buttons = page.locator(".jp-CodeCell").nth(number).locator(".modebar-btn")
-        buttons.first.wait_for(state="attached")
-        titles = buttons.evaluate_all("all => all.map((button) => button.dataset.title)")
-        assert not [title for title in titles if "Share" in title]
-
-
 CLOSE_SUMMARY = """
 [...jupyterapp.shell.widgets("main")].find(({ title }) => title.label === "20_summary.md").dispose()
 """
@@ -236,6 +235,7 @@ FILLED = """
 """
 
 
+@pytest.mark.full
 def test_an_edit_to_an_exported_cell_changes_the_plot(page, run_all):
     run_all("scratch/edit.ipynb")
     explorer = page.locator(".widget-vbox")
@@ -249,14 +249,13 @@ def test_an_edit_to_an_exported_cell_changes_the_plot(page, run_all):
     wait_for_plot(explorer, [30, 1])
 
 
-def test_a_film_plays_in_a_notebook(page: Page, run_all: Callable[[str], None]) -> None:
-    run_all("film.ipynb")
-    page.get_by_role("button", name="One step forward").click()
-    page.locator('[data-place="dirty"]', has_text="a-key").wait_for()
-
-
-def test_the_steps_of_a_chapter_follow_the_keyboard(page, run_all):
+def test_the_steps_and_the_blank_of_a_chapter(page, run_all):
     run_all("2_options_to_config.ipynb")
+    check_that_steps_follow_the_keyboard(page)
+    check_that_an_answer_is_used_until_one_click_selects_the_books_version(page)
+
+
+def check_that_steps_follow_the_keyboard(page):
     film = page.locator(".kcm-film")
     film.locator(".kcm-steps button").first.wait_for(state="attached")
     sentences = film.locator(".kcm-steps button").all_text_contents()
@@ -267,20 +266,22 @@ def test_the_steps_of_a_chapter_follow_the_keyboard(page, run_all):
     expect(film.locator(".kcm-current")).to_be_visible()
 
 
-def test_an_answer_is_used_until_one_click_selects_the_books_version(page, run_all):
-    run_all("2_options_to_config.ipynb")
-    assert page.get_by_text("a debt, so later requests").filter(visible=True).count() == 0
+def check_that_an_answer_is_used_until_one_click_selects_the_books_version(page):
+    solution = with_body("RateLimitedClient.wait_for_token", "pass", "rate-limit").old
+    last_line = solution.rpartition("\n")[2].strip()
+    assert page.get_by_text(last_line).filter(visible=True).count() == 0
     edit = ["your-token-bucket", "raise NotImplementedError", "pass"]
     assert "Not yet: a request is sent too early" in page.evaluate(RUN_CELL, edit)
     expect(page.get_by_text("✗ Not correct")).to_have_css("background-color", "rgb(207, 34, 46)")
     output = page.evaluate(RUN_CELL, ["options-bucket"])
     assert "6 answered at 0.06" in output and "has failed the check" in output
-    page.get_by_role("button", name="Use the book's version").click()
-    page.locator(".widget-html", has_text="a debt, so later requests").wait_for()
+    use_the_books = page.locator(BUTTON.format(name="Use the book's version"))
+    use_the_books.click()
+    page.locator(".widget-html", has_text=last_line).wait_for()
     output = page.evaluate(RUN_CELL, ["options-bucket"])
     assert "6 answered at 1.51" in output and "has failed the check" not in output
-    page.get_by_role("button", name="Use my version").click()
-    page.get_by_role("button", name="Use the book's version").wait_for()
+    page.locator(BUTTON.format(name="Use my version")).click()
+    use_the_books.wait_for()
     assert "6 answered at 0.06" in page.evaluate(RUN_CELL, ["options-bucket"])
 
 
@@ -293,7 +294,7 @@ def test_a_failed_rule_has_a_plot_and_a_link(page, run_all):
     expect(link).to_have_attribute("href", re.compile(r"5_deployment\.ipynb.*#Rolling-update"))
 
 
-USUAL = [
+KINDS = [
     *(name for name in NOTEBOOKS if name.partition("_")[0] in [*"123456"]),
     "8_write_an_operator.ipynb",  # a download
     "guides/use_the_python_library.ipynb",  # files, plain figures and a slider
@@ -302,9 +303,10 @@ USUAL = [
     "kubernetes/11_job_in_depth.ipynb",  # an exercise, an experiment and a lab
     "reference/fidelity.ipynb",  # tables from data files
 ]
+USUAL = ["6_expectations.ipynb", "8_write_an_operator.ipynb", "kubernetes/07_informers.ipynb"]
 
 
-@pytest.mark.parametrize("name", chosen(NOTEBOOKS, usual=USUAL))
+@pytest.mark.parametrize("name", marked(chosen(NOTEBOOKS, usual=KINDS), usual=USUAL))
 def test_every_notebook_runs_as_in_the_book_and_its_explorers_recompute(
     page: Page, run_all: Callable[[str], None], site: Path, name: str
 ) -> None:
@@ -506,6 +508,7 @@ RESULT = """
 """
 
 
+@pytest.mark.full
 def test_a_tree_of_calls_keeps_its_keys_from_the_notebook_and_shows_the_go(
     page: Page, run_all: Callable[[str], None]
 ) -> None:

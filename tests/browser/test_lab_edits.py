@@ -7,12 +7,15 @@ import zipfile
 import pytest
 from playwright.sync_api import expect
 
+from tests.support.definitions import replaced, with_body, with_value
 from tests.support.lab import ADD, CLOSE, OPEN, READY, REPLACE, RUN_CELL, opened_lab, started_lab
 from tests.support.notebooks import copy_repository
 
 pytestmark = pytest.mark.book
 
-EDIT = "2 * batch", "10 * batch"
+ONE_BATCH = "await concurrently(create_pod(controller, pod) for _ in range(11))"
+EDIT = with_body("create_pods", ONE_BATCH, "slow-start")[1:]
+"""The example's quota allows four pods, so this has seven rejected in the first sync."""
 PLACE = "<chapter 3, section “Slow start”, cell with create_pods>"
 DOWNLOAD = "from kcm_lite.notebook import download_manager\n_ = download_manager()"
 COMMAND = """
@@ -38,7 +41,7 @@ TRUST = """
 class Notebook:
     def __init__(self, tab):
         self.tab, self.sources = tab, dict(tab.evaluate(CELLS))
-        self.example = list(self.sources)[list(self.sources).index("slow-start") + 1]
+        self.example = "replicaset-slow-start"
 
     def run(self, cell_id, *edit):
         return self.tab.evaluate(RUN_CELL, [cell_id, *edit])
@@ -77,8 +80,9 @@ def notebook(page, home, request):
     page.evaluate(CLOSE)
 
 
+@pytest.mark.full
 def test_a_pasted_definition_takes_effect(notebook):
-    source = notebook.sources["slow-start"].partition("\n")[2].replace(*EDIT)
+    source = replaced(notebook.sources["slow-start"].partition("\n")[2], *EDIT)
     new = notebook.tab.evaluate(ADD, [notebook.example, source])
     assert "replaces the one in pods.py" in notebook.run(new)
     assert "7 in the first sync" in notebook.run(notebook.example)
@@ -104,7 +108,7 @@ def test_a_saved_edit_is_downloaded_after_a_change_of_directory(notebook):
     assert f"{PLACE} in pods.py" in notebook.run(new)
     with notebook.tab.expect_download() as download:
         notebook.tab.get_by_role("link", name="Download my_manager-").click()
-    assert EDIT[1] in zipfile.Path(download.value.path(), "my_manager/pods.py").read_text()
+    assert ONE_BATCH in zipfile.Path(download.value.path(), "my_manager/pods.py").read_text()
 
 
 def test_an_edit_that_has_run_in_a_closed_tab_is_downloaded_from_another(notebook):
@@ -113,8 +117,7 @@ def test_an_edit_that_has_run_in_a_closed_tab_is_downloaded_from_another(noteboo
     tab.evaluate(OPEN, "4_job.ipynb")
     tab.wait_for_function(READY, arg="4_job.ipynb")
     notebook.run("job-setup")
-    (backoff,) = (i for i, source in tab.evaluate(CELLS) if "\nBACKOFF_BASE = 10" in source)
-    notebook.run(backoff, "BACKOFF_BASE = 10", "BACKOFF_BASE = 71")
+    notebook.run(*with_value("BACKOFF_BASE", 71))
     tab.evaluate("jupyterapp.shell.currentWidget.dispose()")
     tab.evaluate(OPEN, name)
     tab.wait_for_function(READY, arg=name)
@@ -128,6 +131,7 @@ def test_an_edit_that_has_run_in_a_closed_tab_is_downloaded_from_another(noteboo
     assert "No cell is edited" in notebook.run(new)
 
 
+@pytest.mark.full
 def test_an_edit_that_a_reload_has_discarded_is_named_until_it_is_dropped(notebook):
     tab, setup = notebook.tab, next(iter(notebook.sources))
     notebook.run("slow-start", *EDIT)

@@ -7,14 +7,15 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.support.browser import TIMEOUT
+from tests.support.definitions import starting_with, with_body
 from tests.support.lab import ADD, OPEN, READY, REPLACE, RUN_CELL, opened_lab, started_lab
 from tests.support.notebooks import copy_repository
 from tests.support.saved_work import chapter as edited_chapter
 from tests.support.saved_work import written
+from tests.support.trials import marked
 
 pytestmark = pytest.mark.book
 
-RETURN = "    return min(delay, BACKOFF_CAP)"
 WAIT = "__import__('threading').Event().wait"  # time.sleep would stop the run
 PLACE = "chapter 4, section “Back off after a failure”, cell with job_backoff"
 WIDGETS = {"job-widget": "were backoff", "job-lab-plot": "When each attempt starts"}
@@ -33,7 +34,7 @@ async (id) => {
 
 class Chapter:
     def __init__(self, tab):
-        self.tab, self._return = tab, RETURN
+        self.tab, self._edit = tab, None
 
     def run(self, cell_id):
         self.tab.evaluate(RUN_CELL, [cell_id])
@@ -47,11 +48,18 @@ class Chapter:
         node.evaluate("(node, id) => node.dataset.testid = id", cell_id)
         return self.tab.get_by_test_id(cell_id).locator(".jp-Cell-outputWrapper")
 
-    def end_backoff_with(self, code):
-        """Save another last line of ``job_backoff``."""
-        self.tab.evaluate(REPLACE, ["job-backoff", self._return, code])
+    def save_backoff(self, code, edit_of=with_body):
+        self._edit = edit_of("job_backoff", code, "job-backoff")
+        self._save(*self._edit)
+
+    def restore_backoff(self):
+        if self._edit:
+            self._save(self._edit.cell_id, self._edit.new, self._edit.old)
+            self._edit = None
+
+    def _save(self, cell_id, old, new):
+        self.tab.evaluate(REPLACE, [cell_id, old, new])
         self.tab.evaluate("() => jupyterapp.shell.currentWidget.context.save()")
-        self._return = code
 
     def move_slider(self, cell_id, key="ArrowLeft"):
         output = self.output(cell_id)
@@ -73,10 +81,10 @@ def opened(browser, tmp_path_factory):
 def chapter(opened):
     yield opened
     opened.tab.evaluate(INTERRUPT)  # a failed test can leave a loop running
-    opened.end_backoff_with(RETURN)
+    opened.restore_backoff()
 
 
-@pytest.fixture(params=WIDGETS)
+@pytest.fixture(params=marked(WIDGETS, usual=["job-widget"]))
 def widget(chapter, request):
     """The ID of a cell with sliders, which shows a plot."""
     expect(chapter.run(request.param)).to_contain_text(WIDGETS[request.param])
@@ -98,8 +106,9 @@ def test_the_plot_of_a_lab_follows_the_dark_theme(chapter):
     expect(plot.locator(".xtick text").first).to_have_css("fill", "rgb(255, 255, 255)")
 
 
+@pytest.mark.parametrize("widget", WIDGETS, indirect=True)
 def test_a_syntax_error_replaces_a_plot_and_names_its_place(chapter, widget):
-    chapter.end_backoff_with("    return min(delay,")
+    chapter.save_backoff("return min(failures,")
     output = chapter.move_slider(widget)
     expect_only(output, "'(' was never closed")
     expect(output).to_contain_text(PLACE)
@@ -107,7 +116,7 @@ def test_a_syntax_error_replaces_a_plot_and_names_its_place(chapter, widget):
 
 def test_a_stopped_widget_shows_no_result(chapter, widget, tmp_path):
     started = tmp_path / "started"
-    chapter.end_backoff_with(f"    open({str(started)!r}, 'w'); {WAIT}(999)")
+    chapter.save_backoff(f"open({str(started)!r}, 'w'); {WAIT}(999)")
     output = chapter.move_slider(widget)
     deadline = time.monotonic() + TIMEOUT / 1000
     while not started.exists() and time.monotonic() < deadline:
@@ -115,14 +124,14 @@ def test_a_stopped_widget_shows_no_result(chapter, widget, tmp_path):
     assert started.exists()
     chapter.tab.get_by_role("button", name="Interrupt the kernel").click()
     expect_only(output, "The run was stopped")
-    chapter.end_backoff_with(RETURN)
+    chapter.restore_backoff()
     expect(chapter.move_slider(widget, "ArrowRight")).to_contain_text(WIDGETS[widget])
 
 
 def test_a_slow_widget_says_so_and_dims_its_old_plot(chapter, widget, tmp_path):
     finish = tmp_path / "finish"
-    wait = f"    while not os.path.exists({str(finish)!r}): {WAIT}(0.1)"
-    chapter.end_backoff_with(f"    import os\n{wait}\n{RETURN}")
+    wait = f"while not os.path.exists({str(finish)!r}): {WAIT}(0.1)"
+    chapter.save_backoff(f"import os\n{wait}", starting_with)
     output = chapter.move_slider(widget)
     expect(output.get_by_role("status")).to_have_text("Running with the new settings…")
     expect(output.locator(".widget-output")).to_have_css("opacity", "0.2")
@@ -133,29 +142,32 @@ def test_a_slow_widget_says_so_and_dims_its_old_plot(chapter, widget, tmp_path):
 
 
 def test_an_endless_loop_under_a_slider_is_stopped(chapter, widget):
-    chapter.end_backoff_with("    while True: delay += 1")
+    chapter.save_backoff("while True: failures += 1")
     output = chapter.move_slider(widget)
     expect_only(output, "is in an endless loop that never waits")
     expect(output).to_contain_text(PLACE)
 
 
+@pytest.mark.full
 def test_a_sleep_under_a_slider_is_stopped(chapter):
     expect(chapter.run("job-widget")).to_contain_text(WIDGETS["job-widget"])
-    chapter.end_backoff_with(f"    import time; time.sleep(0.01)\n{RETURN}")
+    chapter.save_backoff("import time; time.sleep(0.01)", starting_with)
     output = chapter.move_slider("job-widget")
     expect_only(output, "your code calls time.sleep")
     expect(output).to_contain_text(PLACE)
 
 
+@pytest.mark.full
 def test_a_loop_that_fills_the_memory_is_stopped(chapter):
-    chapter.end_backoff_with("    delays = []\n    while True: delays.append([delay] * 100)")
+    chapter.save_backoff("delays = []\nwhile True: delays.append([failures] * 100)")
     output = chapter.run("job-backs-off")
     expect_only(output, "is filling the memory")
     expect(output).to_contain_text("while True: delays.append")
 
 
+@pytest.mark.full
 def test_a_download_names_an_edit_by_its_section_and_definition(chapter):
-    chapter.end_backoff_with("    return min(delay, 77)")
+    chapter.save_backoff("return 77")
     output = chapter.run_new("from kcm_lite.notebook import *\n_ = download_manager()")
     expect(output).to_contain_text(f"{PLACE}> in job.py")
 

@@ -13,11 +13,12 @@ from playwright.sync_api import expect
 from kcm_book.export import figure_images
 from kcm_book.export.outputs import WITH_OUTPUTS, figures_in, images_in, kept_outputs
 from kcm_lite.workbook.cells import NOTEBOOKS, read_cells
+from tests.support.definitions import with_value
 from tests.support.livecell import Reader
 from tests.support.notebooks import built_cells
 from tests.support.programs import chromium
 from tests.support.tools import ROOT
-from tests.support.trials import chosen
+from tests.support.trials import chosen, marked
 
 pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
 
@@ -36,12 +37,18 @@ def reader(watched):
 @pytest.mark.parametrize(
     ("chapter", "cell_id", "moves"),
     [
-        (
+        pytest.param(
             1,
             "startup-backoff-plot",
             [("base", "End", "cost 4 requests"), ("cap", "Home", "15 requests")],
+            marks=pytest.mark.full,
         ),
-        (3, "replicaset-widget", [("replicas", "Home", "3 pods were created")]),
+        pytest.param(
+            3,
+            "replicaset-widget",
+            [("replicas", "Home", "3 pods were created")],
+            marks=pytest.mark.full,
+        ),
         (4, "job-widget", [("base", "End", "1530 s were"), ("cap", "Home", "180 s were backoff")]),
     ],
 )
@@ -72,7 +79,8 @@ def test_the_plots_follow_an_edit_or_say_that_they_do_not(reader):
     base.press("Home")
     assert opening.is_hidden()
 
-    settings = reader.edit("job-backoff-settings", "BASE = 10", "BASE = 20")
+    longer = with_value("BACKOFF_BASE", 20)
+    settings = reader.edit(*longer)
     expect(opening).to_contain_text("without your edits")
     assert reader.page.locator(".tag_needs-kernel.kcm-affected").count() == 2
     opening.get_by_role("link", name="Run it with your edits").click()
@@ -85,7 +93,7 @@ def test_the_plots_follow_an_edit_or_say_that_they_do_not(reader):
 
     example = reader.cell("job-backs-off")
     example.run()
-    reader.edit("job-backoff-settings", "BASE = 20", "BASE = 1")
+    reader.edit(longer.cell_id, longer.new, with_value("BACKOFF_BASE", 1).new)
     expect(example.result).to_contain_class("kcm-before-edits")
     widget.run()
     assert base.get_attribute("aria-valuetext") == "1 s" and " 63 s were" in caption.inner_text()
@@ -95,7 +103,7 @@ def test_the_plots_follow_an_edit_or_say_that_they_do_not(reader):
     assert base.get_attribute("aria-valuetext") == "10 s" and opening.is_hidden()
 
 
-@pytest.mark.parametrize("chapter", chosen(range(1, 7), usual=[4, 6]))
+@pytest.mark.parametrize("chapter", marked(chosen(range(1, 7), usual=[4, 6]), usual=[4]))
 def test_the_site_shows_the_table_and_the_figure_of_a_cell_that_needs_a_kernel(reader, chapter):
     reader.open(chapter)
     table, figure = reader.page.locator("#ask-your-own-question .cell").all()

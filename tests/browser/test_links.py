@@ -62,8 +62,8 @@ def test_a_page_with_several_explorers(watched: Watched) -> None:
     "fragment",
     [
         "explorer=the-rollout-lab&readyAfter=7s&gone=1",
-        "replicas",
-        "run=rollout&t=3",
+        pytest.param("replicas", marks=pytest.mark.full),
+        pytest.param("run=rollout&t=3", marks=pytest.mark.full),
         "%E0%A4%A=%",
     ],
 )
@@ -87,8 +87,9 @@ def test_a_section_has_its_address_still(watched: Watched) -> None:
 
 def test_every_case_in_the_list_leads_to_its_run(watched: Watched) -> None:
     watched.page.goto(f"{watched.origin}book/reference/list_of_cases.html")
-    links = watched.page.get_by_role("link", name="See it happen")
-    cases = [str(link.get_attribute("href")).partition("#case=")[2] for link in links.all()]
+    links = watched.page.locator('//a[normalize-space()="See it happen"]')
+    addresses = links.evaluate_all("(links) => links.map((link) => link.getAttribute('href'))")
+    cases = [address.partition("#case=")[2] for address in addresses]
     links.last.click()
     chosen = watched.page.locator("#kcm-opening").get_by_role("combobox")
     expect(chosen).to_have_value(cases[-1])

@@ -17,7 +17,7 @@ from tests.support.notebooks import copy_repository
 from tests.support.small_chapters import released_notebooks
 from tests.support.tools import ROOT, build_book, code, text, write_notebook
 
-pytestmark = [pytest.mark.book, pytest.mark.usefixtures("built_with_python")]
+pytestmark = [pytest.mark.book, pytest.mark.full, pytest.mark.usefixtures("built_with_python")]
 
 NAME = "trial_with_a_longer_name"
 ID = NAME.replace("_", "-")

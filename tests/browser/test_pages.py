@@ -12,11 +12,12 @@ from playwright.sync_api import Browser, BrowserContext, Locator, ViewportSize, 
 
 import kcm_lite
 from kcm_book.releases import archive
-from tests.browser.conftest import KINDS_OF_PAGE, Watched, built_pages
+from tests.browser.conftest import HEATMAP, KINDS_OF_PAGE, Watched, built_pages
 from tests.browser.links import dead_links
 from tests.support.browser import PAGE_BUDGET, moved_pages, new_context
+from tests.support.livecell import BUTTON
 from tests.support.tools import ROOT
-from tests.support.trials import evenly_spaced, trials
+from tests.support.trials import evenly_spaced, marked, trials
 
 pytestmark = pytest.mark.book
 
@@ -24,13 +25,13 @@ SHARED_BUDGET = 1_980_000
 """Bytes of all that a page loads besides itself, without compression; 1.4 MB of them draw plots."""
 
 
-def test_on_a_desktop(context: BrowserContext, site: Path, chosen_page: str) -> None:
+def test_on_a_desktop(context: BrowserContext, site: Path, desktop_page: str) -> None:
     """No error, nothing from elsewhere; plots follow the theme; every control works by keyboard.
 
     All that without a server, from the file system.
     """
     watched = Watched(context.new_page(), site.as_uri() + "/")
-    watched.open(chosen_page)
+    watched.open(desktop_page)
     assert watched.page.evaluate(MISLABELLED) == []
     plots_follow_the_theme(watched)
     explorers = watched.page.locator("figure.kcm-explorer:not(#kcm-opening *)")
@@ -46,10 +47,10 @@ def test_on_a_desktop(context: BrowserContext, site: Path, chosen_page: str) -> 
     watched.check()
 
 
-def test_on_a_phone(phone: Watched, site: Path, page_path: str) -> None:
+def test_on_a_phone(phone: Watched, site: Path, phone_page: str) -> None:
     """From a server: light; no error; no sideways scroll; text that stands out."""
     phone.page.emulate_media(color_scheme="light")
-    phone.open(page_path)
+    phone.open(phone_page)
     assert phone.page.evaluate(MISLABELLED) == []
     # The browser can report a size of 0 for a file that an earlier page has put in its cache.
     sizes = [(site / path).stat().st_size for path in phone.page.evaluate(LOADED)]
@@ -61,7 +62,7 @@ def test_on_a_phone(phone: Watched, site: Path, page_path: str) -> None:
         assert not card or (width >= 0.85 * card and height >= 24)  # a folded one has no size
     assert phone.page.evaluate(SMALL_TARGETS) == []
     # A change of theme draws every plot again. The page on scale-down has a heatmap with labels.
-    is_chosen = page_path in (*KINDS_OF_PAGE, "book/kubernetes/10_scale_down.html")
+    is_chosen = phone_page in (*KINDS_OF_PAGE, HEATMAP)
     for scheme in ("light", "dark") if trials(is_chosen, full=True) else ("light",):
         phone.page.emulate_media(color_scheme=scheme)
         phone.page.wait_for_function(
@@ -86,9 +87,9 @@ SLIDER_GAPS = """
 """
 
 
-def test_a_value_is_much_nearer_to_its_slider_than_to_the_next_label(watched: Watched) -> None:
-    watched.open("book/2_options_to_config.html")
-    to_track, to_label = watched.page.locator(".kcm-controls").first.evaluate(SLIDER_GAPS)
+def test_a_value_is_much_nearer_to_its_slider_than_to_the_next_label(shared: Watched) -> None:
+    shared.page.goto(f"{shared.origin}book/2_options_to_config.html")
+    to_track, to_label = shared.page.locator(".kcm-controls").first.evaluate(SLIDER_GAPS)
     assert 0 < 3 * to_track < to_label
 
 
@@ -212,7 +213,10 @@ CONTRASTS = """
 """
 
 
-@pytest.mark.parametrize("name", sorted(path.stem for path in ROOT.glob("book/kubernetes/[0-9]*")))
+LESSONS = sorted(path.stem for path in ROOT.glob("book/kubernetes/[0-9]*"))
+
+
+@pytest.mark.parametrize("name", marked(LESSONS, usual=["09_replicaset_in_depth", "10_scale_down"]))
 def test_a_lesson_is_short(shared, name):
     """It has at most 18 screens besides drawings, and eight folds besides its supporting code."""
     page = shared.page
@@ -252,7 +256,9 @@ def moved_to_an_end(explorer):
     expect(plot).not_to_have_attribute("data-drawn", drawn)
 
 
-@pytest.mark.parametrize("path", ["5_deployment", "kubernetes/23_autoscaling"])
+@pytest.mark.parametrize(
+    "path", marked(["5_deployment", "kubernetes/23_autoscaling"], usual=["5_deployment"])
+)
 def test_a_plots_label_follows_the_controls_and_the_caption_is_announced(watched, path):
     watched.open(f"book/{path}.html")
     explorer = watched.page.locator(".kcm-explorer").first
@@ -440,7 +446,7 @@ def test_one_switch_opens_all_code_and_stays(watched: Watched) -> None:
         ("book/kubernetes/13_deployment_in_depth.html", "true"),
     ):
         watched.open(path)
-        switch = watched.page.get_by_role("button", name="Show all code")
+        switch = watched.page.locator(BUTTON.format(name="Show all code"))
         assert switch.get_attribute("aria-pressed") == pressed
         assert watched.page.locator("details.hide.above-input[open]").count() == (
             folds.count() if pressed == "true" else 0

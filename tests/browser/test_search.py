@@ -99,6 +99,12 @@ def places(search_page):
     return lambda query, most=None: search_page.evaluate(PLACES, [query, most])
 
 
+@pytest.fixture
+def watched(shared):
+    """One tab for the searches, so that the browser compiles their scripts only once."""
+    return shared
+
+
 def search(watched, query):
     watched.page.goto(f"{watched.origin}search.html?q={quote_plus(query)}")
     watched.page.get_by_text(re.compile("Search finished|No page matches")).wait_for()

@@ -9,6 +9,7 @@ from playwright.sync_api import expect
 
 from tests.browser.conftest import Watched, built_pages, served
 from tests.browser.links import dead_links
+from tests.support.definitions import starting_with
 from tests.support.livecell import Cell, Reader
 from tests.support.tools import ROOT, build_book
 
@@ -82,8 +83,8 @@ def test_a_selection_builds_and_runs_without_dead_links(site, context, tmp_path)
         watched.open("search.html?q=how+do+I+go+back+to+the+previous+version")
         first = watched.page.locator("#search-results li").first
         expect(first).to_contain_text("How do I roll back to the previous version?")
-        reader.open(3)
-        reader.edit("slow-start", "min(count, 500)", "min(count - 1, 500)")
+        reader.open(3, python=False)
+        reader.edit(*starting_with("create_pods", "count -= 1", "slow-start"))
         reader.open(5)
         assert reader.cell("deployment-why").run() == "{'app:1': 9}\n"
         headings = reader.choose("Progress").locator("h3")

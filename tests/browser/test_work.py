@@ -14,6 +14,7 @@ from kcm_lite.workbook import images, transfer
 from tests.browser.conftest import QuietHandler, Watched
 from tests.support.blanks import CREATIONS_SATISFIED
 from tests.support.browser import FileServer, new_context
+from tests.support.definitions import starting_with
 from tests.support.lab import CLOSE, OPEN, READY, RUN_CELL, opened_lab, started_lab
 from tests.support.livecell import Reader
 from tests.support.notebook_tools import several
@@ -91,7 +92,7 @@ def continue_in_jupyter(page, work, folder):
     run("feature-events", text_of(chapter(7), "feature-events"), 'start_from_my_code("events")')
     assert "# On the site" in page.evaluate(SOURCE)
     run("feature-events", "# On the site", "# In Jupyter\n# On the site")
-    run("closing-scratch", "# Write", "# In Jupyter, write")
+    run("closing-scratch", text_of(chapter(7), "closing-scratch"), "# In Jupyter")
     run("closing-save")
     work = downloaded(page, "Download my-work.zip", folder / "jupyter.zip")
     run("closing-project")
@@ -99,13 +100,13 @@ def continue_in_jupyter(page, work, folder):
 
 
 def test_work_goes_to_jupyter_and_returns_to_an_empty_browser(reader, browser, address, tmp_path):
-    reader.open(5)
+    reader.open(5, python=False)
     reader.edit("desired-replicas", "async def set_size", "# On the site\nasync def set_size")
     reader.edit("deployment-exercise-undo", "raise NotImplementedError", "return ((")
     unused = reader.edit("your-rolling-update", "raise NotImplementedError", "while True: pass")
     unused.button("Use the book's version").click()
     reader.edit("deployment-pauses", "def ", "def my_").button("Reset").click()
-    reader.open(6)
+    reader.open(6, python=False)
     reader.cell("your-expectations").code.fill(CREATIONS_SATISFIED)
     reader.page.reload()
     expect(reader.choose()).to_contain_text("4 unsaved edits")
@@ -144,7 +145,7 @@ def test_work_goes_to_jupyter_and_returns_to_an_empty_browser(reader, browser, a
 
 
 def test_text_outlasts_a_reset_a_key_a_link_and_a_drop(reader):
-    reader.open(4)
+    reader.open(4, python=False)
     cell = reader.edit("job-exercise-time", "raise NotImplementedError", "return 42")
     answer = cell.code.input_value()
     cell.button("Reset").click()
@@ -184,12 +185,13 @@ def test_a_load_offers_the_unsaved_text_that_it_replaces_and_a_repeat_has_no_und
     expect(reader.panel).not_to_contain_text("Loading has replaced")
 
 
+@pytest.mark.usefixtures("without_python")
 @pytest.mark.parametrize(
     ("path", "cell_id"),
     [
         ("4_job", "your-three-writes"),
         ("kubernetes/08_work_queue", "59496664"),
-        ("guides/use_the_python_library", "library-rollout"),
+        pytest.param("guides/use_the_python_library", "library-rollout", marks=pytest.mark.full),
     ],
 )
 def test_a_downloaded_notebook_has_the_pages_edits(reader, tmp_path, path, cell_id):
@@ -228,17 +230,34 @@ def under_a_sub_path(context, site):
     watched.check()
 
 
-def test_a_whole_check_is_remembered_until_its_code_changes(under_a_sub_path):
+def test_a_pass_and_the_readers_place_are_remembered(under_a_sub_path):
     reader = under_a_sub_path
     reader.open(6)
     blank = reader.cell("your-expectations")
     assert blank.run(CREATIONS_SATISFIED).startswith("Passed")
-    reader.page.reload()
+    reader.open(6, python=False)
     expect(blank.root.locator(".kcm-pass")).to_be_visible()
     reader.edit("your-expectations", "return True", "return 0")
     blank.button("Back to my last pass").click()
     assert blank.code.input_value() == CREATIONS_SATISFIED
 
+    reader.open(5, python=False)
+    progress = reader.choose("Progress")
+    expect(progress.locator(".kcm-pass")).to_have_count(1)
+    broken = reader.edit(*starting_with("active_replica_sets", "return []", "scale-only"))
+    expect(progress.get_by_text("changed since")).to_have_count(1)
+    broken.button("Reset").click()
+    expect(progress.locator(".kcm-pass")).to_have_count(1)
+
+    reader.page.wait_for_function('Object.values(localStorage).some((v) => /"Pause"/.test(v))')
+    reader.page.goto(f"{reader.origin}book/index.html")
+    reader.page.get_by_role("link", name="Continue: 5. Deployment").click()
+    expect(reader.page.locator("#pause > h2")).to_be_in_viewport()
+
+
+@pytest.mark.full
+def test_a_whole_check_is_remembered_until_its_code_changes(under_a_sub_path):
+    reader = under_a_sub_path
     reader.open(7)
     assert "follows" not in reader.cell("closing-stories").root.inner_text()
     feature = reader.unfold("feature-events")
@@ -255,16 +274,11 @@ def test_a_whole_check_is_remembered_until_its_code_changes(under_a_sub_path):
     assert "You wrote 1 of 6" in check.output()
     expect(check.result.locator(".kcm-passed")).to_contain_text("Passed")
 
-    reader.open(5)
+    reader.open(5, python=False)
     progress = reader.choose("Progress")
-    expect(progress.locator(".kcm-pass")).to_have_count(8)  # the blank, six chapters and Events
-    broken = reader.edit("scale-only", "> 0", "> 1")
-    expect(progress.get_by_text("changed since")).to_have_count(8)
+    expect(progress.locator(".kcm-pass")).to_have_count(7)  # six chapters and Events
+    broken = reader.edit(*starting_with("active_replica_sets", "return []", "scale-only"))
+    expect(progress.get_by_text("changed since")).to_have_count(7)
     assert "follows" not in reader.cell("deployment-rules").root.inner_text()
     broken.button("Reset").click()
-    expect(progress.locator(".kcm-pass")).to_have_count(8)
-
-    reader.page.wait_for_function('Object.values(localStorage).some((v) => /"Pause"/.test(v))')
-    reader.page.goto(f"{reader.origin}book/index.html")
-    reader.page.get_by_role("link", name="Continue: 5. Deployment").click()
-    expect(reader.page.locator("#pause > h2")).to_be_in_viewport()
+    expect(progress.locator(".kcm-pass")).to_have_count(7)

@@ -20,6 +20,8 @@ FLAGS = [
     "--disable-component-update",
     "--disable-sync",
 ]
+NO_PYTHON = "void (window.Worker = class { postMessage() {} terminate() {} })"
+"""Any key in an editor starts Python, which takes seconds. After this script, it never loads."""
 
 
 class FileServer(http.server.ThreadingHTTPServer):

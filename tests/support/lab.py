@@ -156,17 +156,24 @@ async () => {
   panel.dispose();
 }
 """
+_EDIT = """
+(cell, old, replacement) => {
+  const edited = cell.source.replace(old, () => replacement);
+  if (edited === cell.source) throw new Error(`the edit changes nothing in ${cell.id}: ${old}`);
+  cell.source = edited;
+}
+"""
 RUN_CELL = """
 async ([id, old, replacement]) => {
   const notebook = jupyterapp.shell.currentWidget.content;
   notebook.activeCellIndex = notebook.widgets.findIndex(({ model }) => model.id === id);
   notebook.deselectAll();
   const { sharedModel } = notebook.activeCell.model;
-  if (old) sharedModel.source = sharedModel.source.replace(old, replacement);
+  if (old) (EDIT)(sharedModel, old, replacement);
   await jupyterapp.commands.execute("notebook:run-cell");
   return sharedModel.outputs.map(({ text }) => text).join("");
 }
-"""
+""".replace("EDIT", _EDIT)
 ADD = """
 ([below, source]) => {
   const { model, widgets } = jupyterapp.shell.currentWidget.content;
@@ -178,6 +185,6 @@ REPLACE = """
 ([id, old, replacement]) => {
   const cells = [...jupyterapp.shell.currentWidget.content.model.cells];
   const { sharedModel } = cells.find((cell) => cell.id === id);
-  sharedModel.source = sharedModel.source.replace(old, replacement);
+  (EDIT)(sharedModel, old, replacement);
 }
-"""
+""".replace("EDIT", _EDIT)

@@ -1,11 +1,14 @@
 """Operate a live cell of the site in a browser."""
 
+import json
 import re
 from urllib.parse import urlsplit
 
 from playwright.sync_api import Locator
 
 from kcm_lite.workbook.cells import NOTEBOOKS
+from tests.support.browser import NO_PYTHON
+from tests.support.definitions import replaced
 
 ON_DEMAND = re.compile(r"/live/(?!\w+\.js\b|highlight)|worker")
 """Matches the addresses of the files that only editing or running may download."""
@@ -13,6 +16,11 @@ ON_DEMAND = re.compile(r"/live/(?!\w+\.js\b|highlight)|worker")
 # of the page, several times a second for as long as a test waits.
 CELL = '//*[@data-id="{id}"]/ancestor::div[contains(concat(" ", @class, " "), " cell ")]'
 PANEL = '//aside[@aria-label="My manager"]'
+BUTTON = '//button[normalize-space()="{name}"]'
+STORE = """([key, draft]) => {
+  draft ? localStorage.setItem(key, draft) : localStorage.removeItem(key);
+  dispatchEvent(new StorageEvent("storage", { key }));
+}"""
 TIMED_RUN = """(root) => new Promise((resolve) => {
   const button = root.querySelector(".kcm-toolbar button, .kcm-go button");
   const begun = performance.now();
@@ -61,6 +69,9 @@ class Cell:
     def button(self, name):
         return self.root.get_by_role("button", name=name, exact=True)
 
+    def _wait_for_button(self, name):
+        self.root.locator(BUTTON.format(name=name)).wait_for()
+
     def open_editor(self):
         """Give the focus to CodeMirror."""
         self.editor.scroll_into_view_if_needed()
@@ -69,7 +80,7 @@ class Cell:
 
     def output(self):
         """Wait until the run has finished, and return its text."""
-        self.button("Run").wait_for()
+        self._wait_for_button("Run")
         return self.result.inner_text()
 
     def run(self, code=None):
@@ -83,7 +94,7 @@ class Cell:
         with self.page.expect_download() as download:
             self.button("Download").click()
         download.value.save_as(path := folder / download.value.suggested_filename)
-        self.button("Download").wait_for()  # the file arrives before the run has finished
+        self._wait_for_button("Download")  # the file arrives before the run has finished
         return path, self.result.inner_text()
 
     def lines(self):
@@ -102,8 +113,23 @@ class Reader:
         self.panel = self.page.locator(PANEL).filter(visible=True)
         self.unsaved = self.page.locator(".kcm-opener.kcm-unsaved")
 
-    def open(self, chapter):
+    def open(self, chapter, python=True):
+        """Pass ``python=False`` if the test edits this page, but runs nothing on it."""
         self.page.goto(f"{self.origin}book/{NOTEBOOKS[chapter - 1]}.html")
+        if not python:
+            self.page.evaluate(NO_PYTHON)
+
+    def button(self, name):
+        return self.page.locator(BUTTON.format(name=name)).filter(visible=True)
+
+    def store_draft(self, cell_id, draft):
+        """Store a draft as another tab would, or remove it if it is None."""
+        key = f"kcm-draft:{self.folder}#{cell_id}"
+        self.page.evaluate(STORE, [key, draft and json.dumps(draft)])
+
+    def stored_draft(self, cell_id):
+        key = f"kcm-draft:{self.folder}#{cell_id}"
+        return json.loads(self.page.evaluate("(key) => localStorage[key]", key))
 
     def cell(self, cell_id):
         return Cell(self.page, {"id": cell_id})
@@ -111,7 +137,7 @@ class Reader:
     def choose(self, *names):
         """Press some buttons of the panel, and return it."""
         if self.panel.is_hidden():
-            self.page.get_by_role("button", name="My manager").click()
+            self.button("My manager").click()
         for name in names:
             self.panel.get_by_role("button", name=name, exact=True).click()
         return self.panel
@@ -130,7 +156,7 @@ class Reader:
         return self.panel.locator(".kcm-report", has_text="loaded").inner_text()
 
     def show_book_version(self):
-        self.page.get_by_role("button", name="Show the book's version").click()
+        self.button("Show the book's version").click()
 
     def unfold(self, cell_id):
         """Open the folded section that has a cell, if there is one, and return the cell."""
@@ -141,11 +167,20 @@ class Reader:
         return cell
 
     def edit(self, cell_id, old, new):
+        """Replace some text in a cell. tests/support/definitions.py finds it by its name."""
+        cell = self._reveal(cell_id)
+        cell.code.fill(replaced(cell.code.input_value(), old, new))
+        return cell
+
+    def append(self, cell_id, text):
+        cell = self._reveal(cell_id)
+        cell.code.fill(f"{cell.code.input_value()}\n{text}")
+        return cell
+
+    def _reveal(self, cell_id):
         cell = self.cell(cell_id)
         if cell.root.is_hidden():
             self.show_book_version()
         if cell.code.is_hidden():
             cell.root.locator("summary").click()
-        assert old in cell.code.input_value()
-        cell.code.fill(cell.code.input_value().replace(old, new))
         return cell
