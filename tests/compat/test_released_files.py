@@ -52,6 +52,7 @@ def test_json_has_what_it_had(arguments: str) -> None:
     data = written(arguments)
     assert data["version"] == 2  # which differs from 1 only for autoscaled workloads
     released = set(RELEASED["json"][arguments])
+    released = {part for part in released if not part.startswith("not_followed")}  # always empty
     if not data["not_simulated"]:  # of what was not, the list may be empty now
         released = {part for part in released if not part.startswith("not_simulated[]")}
     assert released <= set(form_of(data))

@@ -12,19 +12,19 @@ from tests.fidelity.kubelet.outcomes import INTERVAL, SAMPLES, SETTLE, outcomes
 from tests.fidelity.kubelet.pods import dependencies, manifest_of
 
 
-def served_cluster(version=2, **settings):
+def served_cluster(**settings):
     """Return a one-node cluster with the kubelet settings of ``serve``."""
     default, overrides = (
         Behaviour(implicit_probe=False, **settings),
         (JOBS_SUCCEED, ONE_OFF_PODS_SUCCEED),
     )
-    profile = Profile(default=default, overrides=overrides, version=version)
+    profile = Profile(default=default, overrides=overrides)
     return closing(begin(Scenario("default", nodes=1, profile=profile)))
 
 
-def replay(names, version=2):
+def replay(names):
     """Return the outcomes of the named pods."""
-    with served_cluster(version) as cluster:
+    with served_cluster() as cluster:
 
         def get(kind):
             return [to_wire(obj) for obj in cluster.objects(kind)]

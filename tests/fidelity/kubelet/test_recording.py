@@ -34,12 +34,3 @@ def test_the_published_score_has_only_the_known_differences():
 def test_a_pod_has_the_recorded_outcome(simulated, name):
     pod = RECORDED[name]
     assert simulated[name] == pod["real" if pod["agree"] else "simulated"]
-
-
-def test_version_1_keeps_its_results():
-    running = ["one-word-command", "bare-shell", "background-only", "script-missing"]
-    running += ["endless-init", "endless-post-start", "mount-at-root", "one-word-readiness"]
-    outcomes = replay([*running, "pinned-too-much-cpu", "pinned-wrong-selector"], version=1)
-    assert all(
-        pod == RECORDED["runs"]["real"] | {"reasons": pod["reasons"]} for pod in outcomes.values()
-    )

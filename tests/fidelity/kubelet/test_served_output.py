@@ -9,16 +9,15 @@ from tests.fidelity.kubelet.simulated import served_cluster
 
 
 @pytest.mark.parametrize(
-    ("name", "version", "shown"),
+    ("name", "shown"),
     [
-        ("runs", 2, "ContainerCreating"),
-        ("init-with-a-break", 2, "Init:0/1"),
-        ("unsafe-sysctl", 2, "Pending"),
-        ("runs", 1, "Pending"),
+        ("runs", "ContainerCreating"),
+        ("init-with-a-break", "Init:0/1"),
+        ("unsafe-sysctl", "Pending"),
     ],
 )
-def test_a_scheduled_pod_that_has_not_started(name, version, shown):
-    with served_cluster(version, start_after=30.0) as cluster:
+def test_a_scheduled_pod_that_has_not_started(name, shown):
+    with served_cluster(start_after=30.0) as cluster:
         cluster.apply(manifest_of(name, "node-1"))
         cluster.run_for(5)
         early = cluster.object(f"pod/{name}")

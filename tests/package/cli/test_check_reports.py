@@ -3,6 +3,7 @@
 import os
 import subprocess
 import sys
+from functools import partial
 from html.parser import HTMLParser
 from pathlib import Path
 
@@ -11,7 +12,7 @@ import yaml
 from markdown_it import MarkdownIt
 
 from kcm_lite.cli import main
-from tests.support.manifests import annotated, config_map, deployment, secret, service
+from tests.support.manifests import annotated, config_map, deployment, manifest, secret, service
 from tests.support.programs import require
 from tests.support.pullrequest import check_out_merge
 from tests.support.simulate import container, edited, save, simulate, upgrade
@@ -187,3 +188,19 @@ def test_the_example_workflow_checks_a_pull_request(case, tmp_path):
     done = subprocess.run(["sh", "-ec", script], env=os.environ | env, capture_output=True)
     assert done.returncode == code, (done.stdout, done.stderr)
     assert ("FAILED" if code else "PASSED") in summary.read_text()
+
+
+def unfolded():
+    return Path("out.md").read_text(encoding="utf-8").partition("<details>")[0]
+
+
+def test_the_summary_does_not_fold_what_can_contradict_its_headline():
+    old, summary = [deployment(1)], ("--markdown", "out.md")
+    widget = edited(manifest("example.com/v1", "Widget"), "metadata", namespace="other")
+    others = [service(selector={"app": "wbe"}), widget]
+    for run in (partial(upgrade, old), simulate):
+        assert run([*old, *others], *summary).code == 0
+        assert "\n- Service/web has no endpoints" in unfolded()
+        assert "\n- skipped, because the CRD is missing: Widget/a" in unfolded()
+    upgrade(old, [deployment(1, image="app:2"), service(), config_map()], *summary)
+    assert "\n- " not in unfolded()

@@ -82,16 +82,6 @@ def test_the_rollout_is_stuck_and_the_report_names_the_cause(fields, spec, cause
     assert sum(o["kind"] == "Pod" for o in report.data["objects"]) <= MAX_REJECTIONS + 4
 
 
-@pytest.mark.parametrize(("fields", "spec", "cause"), DEFECTS)
-def test_version_1_starts_these_pods(fields, spec, cause):
-    cluster = Cluster(profile={"version": 1})
-    cluster.run_for(1)
-    cluster.apply(pod_with(fields, **spec))
-    cluster.run_for(30)
-    assert [row["STATUS"] for row in cluster.get("pods")] == ["Running"]
-    assert all(c.status == "True" for c in cluster.object("pod/p").status.conditions)
-
-
 @pytest.mark.parametrize(
     ("fields", "spec", "note"),
     [

@@ -508,7 +508,7 @@ def test_an_encoding_that_lacks_a_character(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("level", ["privileged", "restricted"])
-def test_a_pod_security_level_that_is_not_enforced_is_reported(tmp_path, capsys, level):
+def test_pod_security_is_enforced_in_version_1_too(tmp_path, capsys, level):
     labels = {"pod-security.kubernetes.io/enforce": level}
     namespace = {
         "apiVersion": "v1",
@@ -516,9 +516,8 @@ def test_a_pod_security_level_that_is_not_enforced_is_reported(tmp_path, capsys,
         "metadata": {"name": "default", "labels": labels},
     }
     scenario = {"version": 1, "id": "default", "until": 10, "objects": [namespace, deployment()]}
-    _, out, _ = call(capsys, write(tmp_path / "all.yaml", scenario), "--fail-on=any")
-    note = f"ignored: the Pod Security level {level} that namespace default enforces"
-    assert (note in out) == (level == "restricted")
+    code, out, _ = call(capsys, write(tmp_path / "all.yaml", scenario), "--fail-on=any")
+    assert code == ("violates PodSecurity" in out) == (level == "restricted")
 
 
 def test_the_markdown_summary_has_a_failed_assertion(tmp_path: Path, capsys: Capture) -> None:

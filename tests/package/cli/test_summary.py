@@ -6,6 +6,7 @@ from tests.support.manifests import (
     cron_job,
     daemon_set,
     deployment,
+    job,
     manifest,
     pod,
     service,
@@ -191,3 +192,19 @@ def test_a_blocked_drain_stops_the_upgrade():
 )
 def test_other_endings_of_an_upgrade(options, text):
     assert text in simulate([pod()], "--do", *options).out
+
+
+@pytest.mark.parametrize(
+    ("late", "options", "helps"),
+    [
+        (slow(deployment(1), 90), ["--until", "10"], True),
+        (container(job(), command=["sleep", "90"]), ["--until", "10"], True),
+        (container(job(), command=["sleep", "inf"]), [], False),
+        (container(job(), image="app:"), ["--until", "10"], False),
+    ],
+    ids=["starting", "running", "endless", "invalid image"],
+)
+def test_a_summary_suggests_more_time_only_if_that_can_help(late, options, helps):
+    out = simulate([late, *(deployment(0, f"idle-{n}") for n in range(10))], *options).out
+    assert "10 finished, 1 unfinished" in out
+    assert ("increase --until" in out) == helps

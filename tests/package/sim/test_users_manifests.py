@@ -314,8 +314,7 @@ def test_job_duration_ends_only_unknown_commands():
         assert ("job_duration" in str(cluster.explain(JOB))) == is_unknown
 
 
-def test_only_version_1_starts_a_broken_pod():
-    assert new_cluster(web(image="app:"), profile={"version": 1}).wait(WEB) > 0
+def test_a_profile_does_not_start_a_broken_pod():
     with pytest.raises(WaitError, match="InvalidImageName"):
         new_cluster(web(image="app:"), profile={"readyAfter": 2}).wait(WEB)
 

@@ -417,11 +417,6 @@ def test_a_placeholder_image_fails_once_its_scheduling_gate_is_removed():
             assert_converges(cluster, within=60)
 
 
-def test_version_1_starts_a_pod_with_an_invalid_image():
-    with new_cluster(pod_with({"image": "App:"}), profile={"version": 1}) as cluster:
-        assert_converges(cluster, within=60)
-
-
 def test_a_failed_job_with_a_ttl_is_deleted_with_its_namespace():
     with Cluster() as cluster:
         cluster.apply(job("false", backoffLimit=0, ttlSecondsAfterFinished=600), namespace="a")

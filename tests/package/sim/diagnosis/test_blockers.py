@@ -119,7 +119,6 @@ def test_json_says_the_same(tmp_path: Path, capsys: pytest.CaptureFixture[str]) 
     path.write_text(json.dumps(with_pods(replica_set(1), **SELECTED)))
     assert main(["simulate", str(path), "--json", "-"]) == 0
     data = json.loads(capsys.readouterr().out)
-    assert data["not_followed"] == []
     assert data["verdicts"][0]["heldUpBy"][0].startswith("1 pod not scheduled: 0/3 nodes are")
 
 

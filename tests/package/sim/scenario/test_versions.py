@@ -1,4 +1,4 @@
-"""A scenario has the rules and the rate limits of version 2, unless it names version 1."""
+"""A scenario's version decides what its keys mean, but not how the rest is simulated."""
 
 import pytest
 
@@ -9,11 +9,11 @@ from tests.support.sim import run, scenario
 VERSIONS = [({}, False), ({"version": 2}, False), ({"version": 1}, True)]
 
 
-@pytest.mark.parametrize(("version", "is_old"), VERSIONS)
-def test_an_invalid_image_rolls_out_only_in_version_1(version, is_old):
+@pytest.mark.parametrize("version", [1, 2])
+def test_an_invalid_image_rolls_out_in_no_version(version):
     objects = [workload("Deployment", "web", image="App:")]
     expect = [{"object": "Deployment/web", "verdict": "complete"}]
-    assert run(objects=objects, expect=expect, **version).ok == is_old
+    assert not run(objects=objects, expect=expect, version=version).ok
 
 
 @pytest.mark.parametrize(("version", "is_old"), VERSIONS)

@@ -9,7 +9,7 @@ from kcm_lite.mini.manager import run
 from kcm_lite.mini.options import new_config
 from tests.support.dumps import dump_after, of_kind
 from tests.support.library import cluster_after
-from tests.support.manifests import cron_job, deployment, job
+from tests.support.manifests import cron_job, deployment, job, manifest
 from tests.support.simulate import container, edited, pod_spec, simulate, upgrade
 
 pytestmark = pytest.mark.usefixtures("in_tmp_path")
@@ -83,6 +83,13 @@ def test_later_jobs_fail_to_start_too(policy):
     assert (report.code, verdict["jobs"], verdict["complete"]) == (1, 4, 0)
 
 
+def test_later_jobs_do_not_inherit_a_crash():
+    start = datetime(2020, 1, 1, tzinfo=UTC)
+    raw = pod_spec(cron_job(), restartPolicy="OnFailure")
+    report = simulate(dump_after([raw], 85, profile=FAILS, start=start), *STUCK)
+    assert (report.code, report.verdict("CronJob/nightly")["complete"]) == (1, 3)
+
+
 @pytest.mark.parametrize(
     "cured",
     [
@@ -141,13 +148,14 @@ def test_a_jobs_pods_take_the_median_time_of_its_successes(options, seconds):
 @pytest.mark.parametrize(
     ("message", "shown"),
     [
-        ("starting\n" * 300 + "disk is full\n", "Error: disk is full;"),
-        ("x" * 2400, f"Error: {'x' * 200}...;"),
+        ("starting\n" * 300 + "disk is full\n", "starting disk is full;"),
+        ("no such table\n" + "a frame of the backtrace\n" * 300, "Error: no such table a frame"),
+        ("x" * 2400, f"Error: {'x' * 200} ... {'x' * 200};"),
         ("no such table", "Error: no such table;"),
     ],
-    ids=["log", "long line", "short"],
+    ids=["log", "panic", "long line", "short"],
 )
-def test_a_termination_message_is_shortened_to_its_last_line(message, shown):
+def test_a_termination_message_keeps_both_of_its_ends(message, shown):
     items = dump_after([deployment(1)], 20, profile={"neverReady": True})
     ending = {"reason": "Error", "exitCode": 1, "message": message}
     items[0]["status"]["containerStatuses"][0]["state"] = {"terminated": ending}
@@ -193,3 +201,9 @@ def test_a_job_keeps_its_failures_whoever_manages_it(in_backoff, manager, failur
     with Cluster() as cluster:
         cluster.apply([*pods, edited(exported, "spec", managedBy=manager)], resume=True)
         assert failures_after(cluster, 50) == failures
+
+
+def test_a_note_quotes_why_a_pod_could_not_be_created():
+    quota = manifest("v1", "ResourceQuota", spec={"hard": {"pods": "1"}})
+    (note,) = simulate(dump_after([quota, deployment(2)], 20)).data["notes"]
+    assert "it could not create a pod: " in note and "exceeded quota: a" in note

@@ -1,4 +1,4 @@
-"""A dump's verdict is plain only if the workload had settled, or its problem is reproduced."""
+"""A dump's verdict is plain only if the workload had settled, or the dump shows its failure."""
 
 from pathlib import Path
 
@@ -13,7 +13,6 @@ from tests.support.dumps import dump_after, dump_of, of_kind
 from tests.support.manifests import (
     autoscaler,
     cron_job,
-    daemon_set,
     deployment,
     job,
     manifest,
@@ -77,11 +76,32 @@ def test_manifests_are_plain():
     assert premises([deployment(), job()]) == [None, None]
 
 
-def test_a_failure_is_reproduced_only_with_its_cause():
+def test_a_failure_that_only_the_simulation_shows_is_conditional():
     quota = manifest("v1", "ResourceQuota", spec={"hard": {"pods": "1"}})
     items = dump_after([quota, stateful_set(2)], 30)
     assert premises(items) == [UNHINDERED]
-    assert premises([quota, *items]) == [None]
+    assert premises([quota, *items]) == [ALIKE]
+
+
+def test_a_problem_that_only_the_change_causes_is_plain():
+    items = dump_after([deployment(2)], 30, profile={"exit": {"after": 18, "code": 1}})
+    assert premises(items, "--set-image", "app:") == [None]
+    assert premises(items, "--set-image", "app:2") == ["its restarted pods do not crash again"]
+
+
+def test_a_deployment_that_has_lost_a_pod_says_why_in_its_first_line():
+    with Cluster(nodes=1) as source:
+        source.apply(deployment(1))
+        source.run_for(10)
+        source.patch("node/node-1", {"spec": {"unschedulable": True}})
+        source.delete(f"pod/{source.read_all('pods')[0]['metadata']['name']}")
+        source.run_for(10)
+        items = [*source.read_all("nodes"), *dump_of(source)]
+    idle = [deployment(0, f"idle-{n}") for n in range(10)]
+    result = simulate([*items, *idle], "--until", "60")
+    line = result.verdict("Deployment/web")["text"][0]
+    assert line.startswith("Deployment/web has not finished after 60.0 s: 1 pod not scheduled")
+    assert "10 finished, 1 unfinished" in result.out and "increase --until" not in result.out
 
 
 def test_a_workload_that_no_controller_has_seen_is_conditional():
@@ -114,15 +134,6 @@ def test_a_restart_long_before_the_last_change_is_plain():
     assert premises(items) == [None]
 
 
-def test_a_daemon_set_on_a_dead_node_is_plainly_stuck():
-    with Cluster(seed=5) as source:
-        source.apply(daemon_set())
-        source.inject({"fault": "nodeDeath", "node": 1, "at": 20})
-        source.run_for(100)
-        verdict = simulate(dump_of(source)).verdict("DaemonSet/agent")
-    assert verdict["text"][0].startswith("DaemonSet/agent is stuck")
-
-
 # ---- Jobs and CronJobs
 
 
@@ -132,8 +143,8 @@ def test_a_daemon_set_on_a_dead_node_is_plainly_stuck():
         (job(), 20, {"exit": {"after": 2}}, None),
         (job(suspend=True), 20, {}, None),
         (job(), 20, NEVER_PULL, None),
-        (job(), 60, FAILS, None),
-        (job(), 8, FAILS, "its next pods fail too"),
+        (job(), 60, FAILS, "its next pods fail too"),
+        (job(backoffLimit=0), 8, FAILS, None),
         (job(), 20, {"exit": {"after": 99}}, "its unfinished pod succeeds after a fresh start"),
         (
             job(activeDeadlineSeconds=100),
@@ -151,7 +162,7 @@ def test_a_daemon_set_on_a_dead_node_is_plainly_stuck():
         ),
     ],
 )
-def test_only_a_finished_or_reproduced_job_is_plain(raw, seconds, profile, premise):
+def test_only_a_finished_or_blocked_job_is_plain(raw, seconds, profile, premise):
     assert premises(dump_after([raw], seconds, profile=profile)) == [premise]
 
 

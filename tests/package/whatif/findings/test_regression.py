@@ -451,12 +451,16 @@ def test_the_gaps_of_a_crash_loop_in_both_versions_pass(workload, length):
     assert (report.code, "has it too" in report.out) == (0, True)
 
 
-def test_a_single_writer_may_have_a_longer_gap():
+def test_a_single_writer_may_have_a_new_gap_but_not_a_much_longer_one():
     volumes = [{"name": "data", "hostPath": {"path": "/data"}}]
     writer = pod_spec(deployment(1, **RECREATE), volumes=volumes)
     report = upgrade(starting_in(10, writer), starting_in(500, writer))
-    assert (report.code, "plans this gap" in report.out) == (0, True)
+    assert (report.code, checks(report)) == (1, ["outage", "outage"])  # the Service has one too
     assert "longest gap: 50" in report.out
+    assert upgrade(starting_in(10, writer), starting_in(60, writer)).code == 0
+    rolling = pod_spec(deployment(1), volumes=volumes)
+    report = upgrade(starting_in(10, rolling), starting_in(500, writer))
+    assert (report.code, "plans this gap" in report.out) == (0, True)
 
 
 def test_an_unchanged_recreate_workload_has_no_gap():

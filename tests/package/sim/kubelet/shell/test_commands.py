@@ -37,7 +37,7 @@ from tests.support.trials import trials
     ],
 )
 def test_a_trivial_command(argv, result):
-    assert interpret(argv) == result
+    assert interpret(argv, {}) == result
 
 
 @pytest.mark.parametrize(
@@ -74,12 +74,12 @@ def test_a_trivial_command(argv, result):
     ids=lambda script: script[:50],
 )
 def test_any_other_script_depends_on_the_image(script):
-    assert interpret(["sh", "-c", script]) is None
+    assert interpret(["sh", "-c", script], {}) is None
 
 
 @pytest.mark.parametrize("argv", [[], ["sh"], ["sh", "-c"], ["sh", "true"], ["/app/sleep", "1"]])
 def test_any_other_program_depends_on_the_image(argv):
-    assert interpret(argv) is None
+    assert interpret(argv, {}) is None
 
 
 VARIABLES = {"N": "7", "WORD": "a", "EMPTY": ""}
@@ -215,8 +215,10 @@ def test_an_init_container_reads_its_variables():
     assert status["initContainerStatuses"][0]["state"]["terminated"]["exitCode"] == 7
 
 
-@pytest.mark.parametrize(("script", "remaining"), [("sleep 20", 1), ("sleep $DELAY", 0)])
-def test_the_variables_of_a_hook_are_unknown(script, remaining):
+@pytest.mark.parametrize(
+    ("script", "remaining"), [("sleep 20", 1), ("sleep $DELAY", 1), ("sleep $FROM_THE_IMAGE", 0)]
+)
+def test_a_hook_has_only_the_variables_in_the_spec(script, remaining):
     pod = pod_with()
     pod["spec"]["containers"][0] |= {
         "env": [{"name": "DELAY", "value": "20"}],

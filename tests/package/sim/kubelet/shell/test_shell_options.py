@@ -103,9 +103,8 @@ def test_bash_agrees_about_the_options_of_its_command_line(options):
         ["bash", "-o", "pipefail", "-c", "exit 1"],
     ],
 )
-def test_version_1_keeps_its_rules(argv):
-    assert interpret(argv).code
-    assert interpret(argv, extended=False) is None
+def test_a_script_with_options_or_a_negative_code_is_trivial(argv):
+    assert interpret(argv, {}).code
 
 
 @pytest.mark.parametrize("start", ["sleep $((RANDOM % 5))", "set -Eeuo pipefail"])

@@ -26,9 +26,8 @@ from tests.support.library import JOB, WEB, job, new_cluster, web, with_pod_spec
         ("echo $(date; ./server)", None),
     ],
 )
-def test_printing_returns_immediately_except_in_version_1(script, result):
-    assert interpret(["sh", "-c", script]) == result
-    assert interpret(["sh", "-c", script], extended=False) is None
+def test_printing_returns_immediately(script, result):
+    assert interpret(["sh", "-c", script], {}) == result
 
 
 @pytest.mark.parametrize(
@@ -84,7 +83,6 @@ def test_only_the_unknown_commands_are_assumed(script, result):
 def test_the_assumption_applies_to_jobs_and_init_containers():
     failing = job("./migrate; exit 1", backoffLimit=0)
     assert new_cluster(failing, job_duration=10).wait(JOB, "Failed") > 10
-    assert new_cluster(failing, job_duration=10, profile={"version": 1}).wait(JOB) > 10
     assert new_cluster(job("pg_dump x; sleep 2h"), job_duration=10).wait(JOB) > 7210
     init = {"name": "init", "image": "app:1", "command": ["sh", "-c", "./setup; sleep 20"]}
     assert new_cluster(with_pod_spec(web(), initContainers=[init])).wait(WEB) > 20
@@ -94,7 +92,6 @@ def test_a_job_that_cannot_avoid_an_endless_command_never_completes():
     endless = job("./load && tail -f /dev/null")
     with pytest.raises(WaitError, match="never exits"):
         new_cluster(endless, job_duration=10).wait(JOB)
-    assert new_cluster(endless, job_duration=10, profile={"version": 1}).wait(JOB) > 10
     assert new_cluster(job("./load || tail -f /dev/null"), job_duration=10).wait(JOB) > 10
 
 
@@ -112,7 +109,8 @@ SLEEPS = {"command": ["sleep", "3600"]}
         ([{"command": ["sh", "-c", "./serve || sleep infinity"]}], None, 1, [143]),
         ([SLEEPS], {"version": 2, "terminationGrace": 1}, 1, [143]),
         ([SLEEPS], {"terminationExitCode": 0}, 1, [0]),
-        ([SLEEPS], {"version": 1}, 1, [143]),
+        ([SLEEPS], {"version": 1}, 30, [137]),
+        ([SLEEPS], {"version": 1, "terminationGrace": 1}, 1, [143]),
     ],
 )
 def test_process_1_ignores_sigterm(containers, profile, seconds, codes):
