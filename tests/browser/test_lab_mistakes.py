@@ -1,11 +1,13 @@
 """A reader's mistakes in a real JupyterLab, which runs as on Binder. The tests share one kernel."""
 
+import os
 import re
 import time
 
 import pytest
 from playwright.sync_api import expect
 
+from kcm_lite.workbook.run_order import TOO_EARLY
 from tests.support.browser import TIMEOUT
 from tests.support.definitions import starting_with, with_body
 from tests.support.lab import ADD, OPEN, READY, REPLACE, RUN_CELL, opened_lab, started_lab
@@ -35,6 +37,7 @@ async (id) => {
 class Chapter:
     def __init__(self, tab):
         self.tab, self._edit = tab, None
+        self.early_output = ""
 
     def run(self, cell_id):
         self.tab.evaluate(RUN_CELL, [cell_id])
@@ -73,8 +76,12 @@ def opened(browser, tmp_path_factory):
     with started_lab(home, as_on_binder=True) as address, opened_lab(browser, address) as tab:
         tab.evaluate(OPEN, "4_job.ipynb")
         tab.wait_for_function(READY, arg="4_job.ipynb")
+        chapter = Chapter(tab)
+        output = chapter.run("job-backs-off")
+        expect(output).to_contain_text(re.compile("NameError|first cell"))
+        chapter.early_output = output.inner_text().strip()
         tab.evaluate(RUN_TO, "job-exercises")
-        yield Chapter(tab)
+        yield chapter
 
 
 @pytest.fixture
@@ -95,6 +102,13 @@ def expect_only(output, message):
     expect(output).to_contain_text(message)
     expect(output.locator(".js-plotly-plot")).to_have_count(0)
     expect(output).not_to_contain_text(re.compile(r"Traceback|kcm_lite|were backoff"))
+
+
+@pytest.mark.skipif(
+    "KCM_LITE_KERNEL_PYTHON" not in os.environ, reason="it needs what binder/postBuild installs"
+)
+def test_a_new_kernel_on_binder_says_to_run_the_cells_above(opened):
+    assert opened.early_output == TOO_EARLY
 
 
 def test_the_plot_of_a_lab_follows_the_dark_theme(chapter):

@@ -182,7 +182,7 @@ export class ChapterCell extends Cell {
   /** @param {import("./page.mjs").Item} item */
   show(item) {
     this.#run?.record(item);
-    if (item.uses || item.groups || item.obstacle) return;
+    if (item.uses || item.groups || item.obstacle || item.blamed) return;
     if (item.merged) this.#takeMerged(item.merged);
     else if (item.lost) this.#offerRepeat(item.lost, item.certain);
     else if (item.warning) this.result.append(element("p", "kcm-notice", ...withLinks(item.warning)));
