@@ -15,6 +15,9 @@ HEIGHT = 380
 CONFIG = {"displaylogo": False, "showSendToCloud": False}
 """Removes the toolbar buttons that link to Plotly's site or upload the figure to it."""
 
+NO_UPLOAD = {"modebar": {"remove": ["sendChartToCloud"]}}
+"""A layout without that upload button, for a figure that we return, which cannot carry a config."""
+
 # The kernel does not know the reader's theme. This grey is legible on both light and dark
 # backgrounds, and THEME_STYLE replaces it with the theme's text color where CSS applies.
 _TEXT = "rgb(119, 120, 121)"

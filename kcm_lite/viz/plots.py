@@ -8,6 +8,7 @@ import plotly.graph_objects as go
 
 from kcm_lite.viz import figures
 from kcm_lite.viz.figures import JOB, LINES, ROLLOUT, Figure
+from kcm_lite.viz.jupyter import NO_UPLOAD
 from kcm_lite.viz.rows import Row
 
 
@@ -18,7 +19,7 @@ def _rows(table: pd.DataFrame) -> list[Row]:
 
 
 def _to_plotly(figure: Figure) -> go.Figure:
-    return go.Figure(figure["data"], {**figure["layout"], "template": "none"})
+    return go.Figure(figure["data"], {**figure["layout"], **NO_UPLOAD, "template": "none"})
 
 
 def lives(spans: pd.DataFrame, end: float) -> go.Figure:

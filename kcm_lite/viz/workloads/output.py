@@ -20,7 +20,9 @@ def _plotly_figure(figure: dict[str, Any]) -> Any:
     require("plot", "plotly")
     import plotly.graph_objects as go
 
-    return go.Figure(figure)
+    from kcm_lite.viz.jupyter import NO_UPLOAD
+
+    return go.Figure(figure).update_layout(NO_UPLOAD)
 
 
 new_figure: Callable[[dict[str, Any]], Any] = _plotly_figure
