@@ -36,6 +36,10 @@
       "legend.bgcolor": "rgba(0,0,0,0)",
       "hoverlabel.bgcolor": css("--pst-color-surface"),
       "hoverlabel.font.color": text,
+      // Plotly would derive the toolbar's colors from the transparent paper, which it takes for black.
+      "modebar.bgcolor": css("--pst-color-surface"),
+      "modebar.color": css("--pst-color-text-muted"),
+      "modebar.activecolor": css("--pst-color-primary"),
     };
     for (const axis of new Set(["xaxis", "yaxis", ...axes(layout)]))
       for (const part of ["gridcolor", "zerolinecolor", "linecolor"]) update[`${axis}.${part}`] = line;
