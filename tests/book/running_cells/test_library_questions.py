@@ -16,6 +16,7 @@ CELLS = {cell.id: cell.source for cell in shown_cells(PAGE)}
 ONE_STARTUP = {"(5, 30, 90)": "(90)"}
 OTHER = json.dumps(workload("Deployment", "other", replicas=12))
 POLICY = "{scaleUp: {policies: [{type: Pods, value: 1, periodSeconds: 300}]}}"
+LONG_WINDOW = "{scaleDown: {stabilizationWindowSeconds: 900}}"
 TOO_LATE = "not within 20 minutes"
 
 
@@ -48,6 +49,17 @@ CASES = {
     ),
     "a Job that always fails": flaky({"50%": "100%", "= 100": "= 3"}, "3 of the 3 runs fail"),
     "short attempts": flaky({"= 60": "= 2", "= 100": "= 10"}, "3 s", "16 s", "39 s"),
+    "ten runs, of which the slowest takes 5.2 minutes": flaky(
+        {"= 100": "= 10"}, "90th percentile is 3.7 min"
+    ),
+    "spare pods before the spike": spike(
+        {
+            "  selector:": "  replicas: 8\n  selector:",
+            "maxReplicas: 20": f"maxReplicas: 20\n  behavior: {LONG_WINDOW}",
+            "1, 5, 0.5": "1, 4, 0.5",
+        },
+        *("and 8 were ready before it", "after 0 s"),
+    ),
     "a second Deployment": spike({"---\n": f"---\n{OTHER}\n---\n"}, "after 117 s"),
     "a missing target": spike({"deployment/web": "deployment/wbe"}, "NotFound"),
     "a node selector": spike(
@@ -74,7 +86,7 @@ CASES = {
         {"1, 5, 0.5": "1, 2.1, 0.3", "500m": "300m"}, "needs 7 pods", "after 102 s"
     ),
     "a request above what a pod serves": spike(
-        {"1, 5, 0.5": "1, 2.1, 0.3"}, TOO_LATE, "the HPA asks for no more"
+        {"1, 5, 0.5": "1, 2.1, 0.3"}, TOO_LATE, "the HPA asks for no more", "7 pods. When"
     ),
 }
 
