@@ -1,11 +1,11 @@
-"""Measure a reader's first Run on the site, with and without an earlier edit.
+"""Measure a reader's first Run on the site, with and without an edit, and on their next page.
 
     python -m benchmarks.first_run [--repeat 3] [--site _build/html] [--update]
     python -m benchmarks.first_run --baseline SITE   # also compare with another build
 
-Each visit has an empty browser cache. The time is from the click until the run has finished, and
-the bytes are those of Python's files that the server sent. Requires Unix, the built book and
-Chromium. See book/reference/performance.md for results.
+Each visit starts with an empty browser cache. The time is from the click until the run has
+finished, and the bytes are those of Python's files that the server sent. Requires Unix, the built
+book and Chromium. See book/reference/performance.md for results.
 """
 
 import argparse
@@ -20,7 +20,7 @@ from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 
-from playwright.sync_api import Browser, sync_playwright
+from playwright.sync_api import Browser, Locator, Page, sync_playwright
 
 from tests.support.browser import FLAGS, FileServer
 from tests.support.livecell import NEARBY_PLOTS_ARE_DRAWN, TIMED_RUN
@@ -35,7 +35,10 @@ PAGES = {
     "Paste your Deployment": ("guides/paste_your_deployment", "form.kcm-paste"),
 }
 PAUSES = {"No edit": None, "Edit 3 s earlier": 3, "Edit 10 s earlier": 10}
-HEADER = f"| Page | {' | '.join(PAUSES)} | Second run |"
+READING = 7
+"""The seconds between opening the next page and running its cell."""
+COLUMNS = ["Page", *PAUSES, "Second run", f"Next page, after {READING} s"]
+TABLE = re.compile(r"^\| Page \|.*(\n\|.*)*", re.MULTILINE)
 
 sent: list[int] = []
 
@@ -57,27 +60,47 @@ class Visit(NamedTuple):
     """Downloaded after the first click."""
 
 
+def open_cell(page: Page, url: str, selector: str) -> Locator:
+    page.goto(url)
+    for button in page.get_by_role("button", name="Show the book's version").all():
+        button.click()
+    root = page.locator(selector).first
+    root.scroll_into_view_if_needed()
+    page.wait_for_function(NEARBY_PLOTS_ARE_DRAWN)
+    return root
+
+
+def timed_run(root: Locator) -> float:
+    seconds: float = root.evaluate(TIMED_RUN)
+    status = root.get_by_role("status").first.inner_text()
+    if not status.startswith(("Done", "The package loads")):
+        raise SystemExit(f"{root.page.url}: {status}")
+    return seconds
+
+
 def visit(browser: Browser, url: str, selector: str, pause: float | None) -> Visit:
     """Open a page, type in a cell unless ``pause`` is ``None``, and run the cell twice."""
     with browser.new_context() as context:
         page = context.new_page()
-        page.goto(url)
-        for button in page.get_by_role("button", name="Show the book's version").all():
-            button.click()
-        root = page.locator(selector).first
-        root.scroll_into_view_if_needed()
-        page.wait_for_function(NEARBY_PLOTS_ARE_DRAWN)
+        root = open_cell(page, url, selector)
         if pause is not None:
             root.get_by_role("textbox").first.press("Control+End")
             page.keyboard.type(" ")
             page.wait_for_timeout(1000 * pause)
         sent.clear()
-        first = root.evaluate(TIMED_RUN)
-        status = root.get_by_role("status").first.inner_text()
-        if not status.startswith(("Done", "The package loads")):
-            raise SystemExit(f"{url}: {status}")
+        first = timed_run(root)
         megabytes = sum(sent) / 1e6
-        return Visit(first, root.evaluate(TIMED_RUN), megabytes)
+        return Visit(first, timed_run(root), megabytes)
+
+
+def next_page(browser: Browser, url: str, selector: str) -> float:
+    """Run a cell, open its page again in the same tab, and time a run after `READING` seconds."""
+    with browser.new_context() as context:
+        page = context.new_page()
+        timed_run(open_cell(page, url, selector))
+        root = open_cell(page, url, selector)
+        page.wait_for_function(f"performance.now() >= {1000 * READING}", polling=50)
+        return timed_run(root)
 
 
 def row(browser: Browser, url: str, selector: str, repeat: int) -> list[str]:
@@ -87,7 +110,9 @@ def row(browser: Browser, url: str, selector: str, repeat: int) -> list[str]:
         f"{median(v.first for v in visits):.1f} s, {median(v.megabytes for v in visits):.1f} MB"
         for visits in zip(*rounds, strict=True)
     ]
-    return [*firsts, f"{median(v.second for visits in rounds for v in visits):.1f} s"]
+    second = median(v.second for visits in rounds for v in visits)
+    later = median(next_page(browser, url, selector) for _ in range(repeat))
+    return [*firsts, f"{second:.1f} s", f"{later:.1f} s"]
 
 
 def time_saving(browser: Browser, address: str) -> tuple[float, float]:
@@ -133,7 +158,7 @@ def main() -> None:
     parser.add_argument("--update", action="store_true", help=f"write the table to {RESULTS.name}")
     parser.add_argument("--baseline", help="the built book of another version, to compare with")
     arguments = parser.parse_args()
-    lines = [HEADER, "| --- " * (len(PAUSES) + 2) + "|"]
+    lines = [f"| {' | '.join(COLUMNS)} |", "| --- " * len(COLUMNS) + "|"]
     print(*lines, sep="\n")
     with served(arguments.site) as address, sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=chromium(), args=FLAGS)
@@ -149,8 +174,7 @@ def main() -> None:
             with served(arguments.baseline) as baseline:
                 compare(browser, address, baseline, arguments.repeat)
     if arguments.update:
-        table = re.compile(rf"{re.escape(HEADER)}(\n\|.*)*")
-        text = table.sub("\n".join(lines), RESULTS.read_text(encoding="utf-8"))
+        text = TABLE.sub("\n".join(lines), RESULTS.read_text(encoding="utf-8"))
         RESULTS.write_text(text, encoding="utf-8")
 
 
