@@ -3,6 +3,7 @@
 That is the prose of each section of chapters 1 to 6, and the page "Common questions". For example,
 "How do I roll back to the previous version?" links to "Revisions", so it is stored with that
 section. A reader then finds the section by words that the chapter itself does not use.
+A section of any other page is included only if a common question links to it.
 """
 
 import json
@@ -19,7 +20,7 @@ from sphinx.util.nodes import clean_astext, traverse_parent
 
 from kcm_book.pages import live, search, selection
 
-PAGE = "book/reference/common_questions"
+PAGE = search.QUESTIONS
 SECTIONS = "search_sections.js"
 ROUTINE = {
     "exercise",
@@ -62,10 +63,12 @@ def _questions(env: BuildEnvironment) -> dict[tuple[str, str], list[tuple[str, s
 
 def _sections(env: BuildEnvironment) -> Iterator[dict[str, object]]:
     questions = _questions(env)
-    for page in sorted(search.TEACHING & env.found_docs):
+    pages = search.TEACHING | {page for page, _ in questions}
+    for page in sorted(pages & env.found_docs):
         for section in env.get_doctree(page).findall(nodes.section):
             anchor = section["ids"][0]
-            if anchor in ROUTINE:
+            asked = questions[page, section.get("slug")]
+            if not asked and (page not in search.TEACHING or anchor in ROUTINE):
                 continue
             paragraphs = section.findall(nodes.paragraph)
             yield {
@@ -73,7 +76,7 @@ def _sections(env: BuildEnvironment) -> Iterator[dict[str, object]]:
                 "chapter": env.titles[page].astext(),
                 "title": section[0].astext(),
                 "text": [clean_astext(p) for p in paragraphs if _section_of(p) is section],
-                "questions": questions[page, section.get("slug")],
+                "questions": asked,
             }
 
 

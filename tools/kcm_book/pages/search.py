@@ -43,6 +43,7 @@ ENTRY = re.compile(
 CHINESE = re.compile(r"^(?P<term>\S.*)\n  (?P<chinese>[^.]*[\u4e00-\u9fff][^.]*)\.", re.MULTILINE)
 FLAG = re.compile(r"(?<![\w-])--[a-z][\w-]*")
 NAMES = "search_names.js"
+QUESTIONS = "book/reference/common_questions"
 TEACHING = set(part_one.PAGES[:6])
 """The chapters whose definitions come first, even if a later page says more about a term."""
 
@@ -178,6 +179,15 @@ def searchable_text(html: str) -> str:
     return fragment.get_text()
 
 
+def introduction_of(doctree: nodes.document) -> nodes.document:
+    """Return a copy of a page without the sections below its title."""
+    copy = doctree.deepcopy()
+    _, *sections = copy.findall(nodes.section)
+    for section in sections:
+        section.parent.remove(section)
+    return copy
+
+
 def index_without_controls(app: Sphinx) -> None:
     """Give the indexer `searchable_text` in place of raw HTML. Sphinx has no event for this."""
     if not isinstance(app.builder, StandaloneHTMLBuilder):
@@ -185,6 +195,8 @@ def index_without_controls(app: Sphinx) -> None:
     index_page = app.builder.index_page
 
     def index(pagename: str, doctree: nodes.document, title: str) -> None:
+        if pagename == QUESTIONS:  # a question leads to the section that it links to instead
+            doctree = introduction_of(doctree)
         originals = [(raw, raw.children) for raw in doctree.findall(nodes.raw)]
         for raw, _ in originals:
             raw.children = [nodes.Text(escape(searchable_text(raw.astext()), quote=False))]

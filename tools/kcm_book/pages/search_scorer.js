@@ -213,13 +213,14 @@ if (typeof Search !== "undefined") {
     if (!isQuestion && (isQuoted || /(^|\s)--\w/.test(query))) return places;
     const answers = kcmQuestions.answer(query, ANSWERS, kcmSections, stems);
     // The query may be about another page, so that page stays among the first three. For keywords, it stays first.
-    const staysFirst = !isQuestion || isQuoted || score >= SURE;
+    // It also stays first if it matches a question well, unless that is one of the common questions.
+    const staysFirst = !isQuestion || (!answers[0]?.isCommon && (isQuoted || score >= SURE));
     if (best && !CHAPTER.test(page)) answers.splice(staysFirst ? 0 : ANSWERS - 1, 0, best);
     return [...answers, ...places];
   }
 
   // Yields what to show for a query, from the best result to the worst.
-  Search.places = async function* (query) {
+  async function* placesAsTyped(query) {
     const parsed = Search._parseQuery(query);
     const [wanted, terms, , highlighted] = parsed;
     const words = [...(highlighted.size ? highlighted : terms)].map((word) => ({ word, stem: stemmer.stemWord(word) }));
@@ -229,15 +230,36 @@ if (typeof Search !== "undefined") {
     for (const pending of await withAnswers(query, words, places, results[0])) {
       const found = await pending;
       const key = found && `${found.href.replace(/\?.*#/, "#")} ${found.description ?? ""}`;
-      if (found && !seen.has(key)) yield { ...found, words };
+      if (found && !seen.has(key)) yield { ...found, query, words };
       seen.add(key);
     }
+  }
+
+  function respelled(query) {
+    if (typeof kcmQuestions === "undefined") return query;
+    const { terms, titleterms, alltitles, indexentries } = Search._index;
+    const prose = kcmSections.flatMap(({ text, questions }) => [...text, ...questions.flat()]);
+    const isKnown = (word) => stems(word).every((stem) => Object.hasOwn(terms, stem) || Object.hasOwn(titleterms, stem));
+    return kcmQuestions.respell(query, [...prose, ...Object.keys({ ...alltitles, ...indexentries })], isKnown);
+  }
+
+  // A word that the book lacks may still be spelled correctly, so only a query without results is corrected.
+  Search.places = async function* (query) {
+    let hasResults = false;
+    for await (const found of placesAsTyped(query)) {
+      hasResults = true;
+      yield found;
+    }
+    if (!hasResults) yield* placesAsTyped(respelled(query));
   };
 
   // Sphinx would link to the top of each page, before it knows what the snippet quotes.
   Search.query = async (query) => {
     const make = (tag, properties) => Object.assign(document.createElement(tag), properties);
-    for await (const { href, label, description, snippet, words } of Search.places(query)) {
+    for await (const { href, label, description, snippet, words, query: searched } of Search.places(query)) {
+      if (searched !== query && !Search.output.childElementCount) {
+        Search.output.before(make("p", { textContent: `No page matches “${query}”, so these results are for “${searched}”.` }));
+      }
       const item = make("li");
       item.append(make("a", { href, textContent: label }));
       if (description) item.append(make("span", { textContent: ` (${description})` }));

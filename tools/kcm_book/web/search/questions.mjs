@@ -1,10 +1,12 @@
-// Finds the sections of chapters 1 to 6 that answer a question. pages/questions.py writes them.
+// Finds the sections that answer a question. pages/questions.py writes them.
 //
 // Sphinx wants every word of a query on one page, which suits a term, but not a sentence in the
 // reader's words. For "how do I go back to the previous version?", MiniSearch ranks the sections by
 // "go", "back", "previous" and "version". Any of them can match, and a rare one counts most, so
 // "Revisions" comes first. pages/search_scorer.js merges these sections with Sphinx's results.
 import MiniSearch from "minisearch";
+
+import { respell } from "./spelling.mjs";
 
 /**
  * @typedef {object} Section
@@ -37,6 +39,7 @@ function snippetOf({ questions, text }, terms, stems) {
 
 /**
  * Returns the link, the label and the snippet of the best sections for a question.
+ * `isCommon` says that one of the section's common questions has every word of the query.
  * @param {string} query @param {number} count @param {Section[]} sections @param {Stems} stems
  */
 function answer(query, count, sections, stems) {
@@ -48,11 +51,14 @@ function answer(query, count, sections, stems) {
     questions: section.questions.map(([question]) => question).join(" "),
     answers: section.questions.map(([, answer]) => answer).join(" "),
   })));
+  /** @param {string} text */
+  const hasAllWords = (text) => stems(query).every((stem) => stems(text).includes(stem));
   return index.search(query, { boost: { questions: 2 } }).slice(0, count).map(({ id, terms }) => ({
     href: sections[id].href,
     label: labelOf(sections[id]),
     snippet: snippetOf(sections[id], terms, stems),
+    isCommon: sections[id].questions.some(([question]) => hasAllWords(question)),
   }));
 }
 
-Object.assign(window, { kcmQuestions: { answer } });
+Object.assign(window, { kcmQuestions: { answer, respell } });
