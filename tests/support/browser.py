@@ -22,6 +22,10 @@ FLAGS = [
 ]
 NO_PYTHON = "void (window.Worker = class { postMessage() {} terminate() {} })"
 """Any key in an editor starts Python, which takes seconds. After this script, it never loads."""
+SAVES_DATA = """Object.defineProperty(NetworkInformation.prototype, "saveData", {
+  get: () => window.savesData ?? true,
+})"""
+"""Keeps the site from starting Python by itself, unless a test sets ``savesData`` to false."""
 
 
 class FileServer(http.server.ThreadingHTTPServer):
@@ -33,6 +37,7 @@ class FileServer(http.server.ThreadingHTTPServer):
 def new_context(browser: Browser, **options) -> BrowserContext:
     context = browser.new_context(**options)
     context.set_default_timeout(TIMEOUT)
+    context.add_init_script(SAVES_DATA)
     return context
 
 
