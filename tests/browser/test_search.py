@@ -60,6 +60,8 @@ FIRST = {
     "what happens when a node dies": "kubernetes/24_when_a_node_dies",
     "which pod is deleted first": "kubernetes/10_scale_down",
     "how to write a scenario": "guides/write_a_scenario",
+    "FAQ": "reference/common_questions",
+    "common questions": "reference/common_questions",
 }
 QUESTIONS = yaml.safe_load(Path(__file__).with_name("search_questions.yaml").read_bytes())
 RESULTS = "(query) => Search._performSearch(...Search._parseQuery(query)).map(([page]) => page)"
@@ -124,6 +126,42 @@ def test_the_right_page_is_in_the_top_three_and_the_api_reference_is_last(rankin
 @pytest.mark.parametrize("query", FIRST)
 def test_a_question_finds_the_right_page_first(places, query):
     assert places(query, 1)[0]["href"].startswith(f"book/{FIRST[query]}.html")
+
+
+@pytest.mark.parametrize(
+    ("query", "answer"),
+    [
+        ("what if two managers run at the same time?", "only one of them is active"),
+        ("do I need a real cluster?", "The cluster is simulated"),
+        ("how long does the book take?", "about four hours"),
+    ],
+)
+def test_the_first_result_has_the_answer(places, query, answer):
+    assert answer in places(query, 1)[0]["snippet"]
+
+
+@pytest.mark.parametrize(
+    ("typed", "meant"),
+    [
+        ("what is a finalzer", "what is a finalizer"),
+        ("what is an informr", "what is an informer"),
+        ("finalizr", "finalizer"),
+        ("tombstnoe", "tombstone"),
+    ],
+)
+def test_a_misspelled_query_finds_what_the_correct_one_does(places, typed, meant):
+    found = places(typed, 1)
+    assert found and found == places(meant, 1)
+
+
+def test_a_query_with_results_keeps_a_word_that_the_book_lacks(places):
+    query = "why did my pod go to the trash?"  # one letter away from "crash"
+    assert {each["query"] for each in places(query, 3)} == {query}
+
+
+def test_the_page_says_that_it_has_corrected_the_query(watched):
+    assert search(watched, "tombstnoe")
+    expect(watched.page.get_by_text("these results are for “tombstone”")).to_be_visible()
 
 
 @pytest.mark.parametrize(("subject", "most_misses"), [("chapters", 5), ("other pages", 2)])

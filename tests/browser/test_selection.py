@@ -68,7 +68,8 @@ def test_a_selection_builds_and_runs_without_dead_links(site, context, tmp_path)
     names = (built / "_static/search_names.js").read_text().partition("=")[2].removesuffix(";")
     assert json.loads(names)["functions"] == json.loads(names)["terms"] == []
     sections = (built / "_static/search_sections.js").read_text()
-    assert set(re.findall(r'"href": "book/(\w+)', sections)) == {"3_replicaset", "5_deployment"}
+    pages = set(re.findall(r'"href": "book/(\w+)', sections))
+    assert pages == {"index", "3_replicaset", "5_deployment"}
 
     with served(built) as address:
         watched = Watched(context.new_page(), address)
@@ -79,7 +80,8 @@ def test_a_selection_builds_and_runs_without_dead_links(site, context, tmp_path)
         icon = watched.page.locator(".fa-github")
         assert "svg" in icon.evaluate("(icon) => getComputedStyle(icon, '::before').maskImage")
         watched.open("book/reference/common_questions.html")
-        expect(article.locator("h2")).to_have_text([re.compile("^Repl"), re.compile("^Depl")])
+        groups = [re.compile(start) for start in ("^Using", "^Repl", "^Depl")]
+        expect(article.locator("h2")).to_have_text(groups)
         watched.open("search.html?q=how+do+I+go+back+to+the+previous+version")
         first = watched.page.locator("#search-results li").first
         expect(first).to_contain_text("How do I roll back to the previous version?")
