@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from docutils import nodes
-from sphinx.addnodes import pending_xref
+from sphinx.addnodes import index, pending_xref
 from sphinx.application import Sphinx
 from sphinx.environment import BuildEnvironment
 from sphinx.util.nodes import clean_astext, traverse_parent
@@ -44,6 +44,13 @@ def drop_omitted(app: Sphinx, doctree: nodes.document) -> None:
         pages = {link["reftarget"] for link in section.findall(pending_xref)}
         if pages and pages.issubset(selection.omitted_pages(app.env)):
             section.parent.remove(section)
+
+
+def index_as_faq(app: Sphinx, doctree: nodes.document) -> None:
+    """Make the page the first result for "FAQ". JupyterLab could not show a directive for that."""
+    if app.env.docname == PAGE:
+        section = next(doctree.findall(nodes.section))
+        section.append(index(entries=[("single", "FAQ", section["ids"][0], "main", None)]))
 
 
 def _section_of(node: nodes.Element) -> Any:
@@ -94,4 +101,5 @@ def add_to_search_page(
 def setup(app: Sphinx) -> None:
     """Register the listeners."""
     app.connect("doctree-read", drop_omitted, priority=400)  # before Sphinx lists the headings
+    app.connect("doctree-read", index_as_faq)
     app.connect("html-page-context", add_to_search_page)
