@@ -13,6 +13,7 @@ from kcm_lite.notebook.chapter.folder import Folder
 from kcm_lite.notebook.downloads import distribution, download, source_project, wheel
 from kcm_lite.notebook.downloads.distribution import Distribution
 from kcm_lite.notebook.grading.attempt import Failure, attempt
+from kcm_lite.notebook.package import loading
 from kcm_lite.workbook import transfer
 from kcm_lite.workbook.cells import MANAGER_CHAPTERS
 
@@ -79,7 +80,8 @@ def _package_files(folder: Folder, chosen: Distribution) -> dict[str, bytes]:
     """Check the reader's package, list their edits, and return its files."""
     workbook = download.workbook_in(folder, MANAGER_CHAPTERS)
     workbook = download.checked(workbook, MANAGER_CHAPTERS)
-    files = wheel.checked_files(workbook.cells, chosen, download.warn, workbook.book)
+    with loading.blaming(workbook):
+        files = wheel.checked_files(workbook.cells, chosen, download.warn, workbook.book)
     offer_repeat = partial(download.offer_repeat_in_jupyter, folder.place_of)
     download.print_edits(workbook, folder.place_of, offer_repeat)
     return files

@@ -1,9 +1,10 @@
-"""A kernel and the site both name a cell that is split or emptied."""
+"""A kernel, the site and the commands all name a cell that is split or emptied."""
 
 from dataclasses import replace
 
 import pytest
 
+from kcm_lite.cli import main
 from kcm_lite.workbook.cells import read_cells
 from kcm_lite.workbook.modules import parse
 from tests.support import on_site
@@ -32,10 +33,13 @@ def page(kernel, tmp_path):
     return editor
 
 
-def test_the_second_half_is_named_until_it_has_the_directive(page):
+def test_the_second_half_is_named_until_it_has_the_directive(page, tmp_path, capsys):
     split(page, "job-backoff", "finished_at")
     assert page.run("upper") == page.run("job-backoff") == ""
     outputs = [page.run("job-waits"), page.run("job-backs-off"), page.download("job")[0]]
+    for command in ["export", tmp_path, "--output", tmp_path / "out"], ["check-manager", tmp_path]:
+        assert main([*map(str, command)]) != 0
+        outputs.append(" ".join("".join(capsys.readouterr()).split()))
     for output in outputs:
         assert f"cell with finished_at> has code that job.py needs, but {NEEDS_DIRECTIVE}" in output
         assert "is not defined" not in output
