@@ -43,7 +43,7 @@ def test_counting_pending_and_running_pods_passes():
         (counting("Pending", "Running", "Succeeded"), "1 Succeeded"),
         (lambda pods: min(4, counting("Pending", "Running")(pods)), "counted 4 instead of 11"),
         (subtracts_twice, "Subtract it only once"),
-        (subtracts_one_per_state, "2 Succeeded"),
+        (subtracts_one_per_state, "2 Failed"),
         (lambda pods: None, "returned NoneType"),
         (lambda pods: pods, "returned list"),
         (lambda pods: 0, "counted 0 instead of 4"),
