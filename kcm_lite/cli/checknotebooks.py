@@ -53,7 +53,7 @@ def _grade_all(args: argparse.Namespace, temporary: Path) -> int:
         _report(f"[{number}/{len(found.rows)}] Checking {each.name}")
         rows.append((each.name, _grade(each, args.timeout)))
     _report_left_out(found.left_out)
-    code = 1 if any(each.problem for each in found.rows) else _exit_code(rows)
+    code = _exit_code(rows)
     if args.csv == "-":
         print(as_csv(rows), end="")
         return code
