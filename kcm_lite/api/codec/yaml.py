@@ -214,7 +214,8 @@ def _values(part: Part, repeats: dict[str, None] | None) -> list[_Value]:
             "kubectl does not support directives such as %YAML; remove the line", part.first
         )
     if len(part) > LARGEST:
-        problem = f"the document is {len(part) >> 20} MB, but the limit is {LARGEST >> 20} MB"
+        limit = f"{LARGEST:,} ({LARGEST >> 20} MB)"
+        problem = f"the document has {len(part):,} characters, but the limit is {limit}"
         raise Unreadable(f'{problem}; separate its objects with "---" lines', part.first)
     lines: dict[int, int] = {}
     try:
