@@ -114,7 +114,7 @@ def test_size_has_a_limit() -> None:
     with pytest.raises(ManifestError, match=r"document 2, line 3: the object is .* is 3,145,728"):
         load_documents(f"a: 1\n---\n{large}")
     assert load_documents(large[: MAX_REQUEST_BYTES - 100] + "}")
-    with pytest.raises(ManifestError, match="33,554,435 characters, but the limit is 33,554,432"):
+    with pytest.raises(ManifestError, match="33,554,436 characters, but the limit is 33,554,432"):
         load_documents("a: " + "x" * LARGEST)
 
 
