@@ -83,3 +83,15 @@ def test_an_acceptance_resolves_the_doubt(dead_node):
     report = upgrade(dead_node, [container(daemon_set(), image="app:2")])
     assert (report.code, len(report.data["accepted"])) == (0, 1)
     assert not report.data["unusedAcceptances"]
+
+
+@pytest.mark.parametrize(("action", "code"), [("drain", CANNOT_TELL), ("cordonNode", 0)])
+def test_taking_pods_from_a_workload_that_is_stuck_either_way_is_undecided(action, code):
+    term = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {}}
+    apart = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    with Cluster(nodes=2, seed=5) as source:
+        source.apply(pod_spec(deployment(2), affinity=apart))
+        source.inject({"fault": "nodeDeath", "node": 1, "at": 20})
+        source.run_for(100)
+        items = [*source.read_all("nodes"), *dump_of(source)]
+    assert simulate(items, "--do", f"{action}, node: node-2", *STUCK).code == code
