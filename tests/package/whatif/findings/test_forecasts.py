@@ -49,8 +49,9 @@ def test_a_long_job_fails_only_if_the_user_makes_it(long_job, options, code):
     assert ("forecasts that the dump does not confirm" in report.out) == (code != 1)
 
 
-def test_a_scenario_counts_only_if_it_describes_the_pods(long_job):
-    scenario = {"id": "default", "until": 20}
+@pytest.mark.parametrize("version", [1, 2])
+def test_a_scenario_counts_only_if_it_describes_the_pods(long_job, version):
+    scenario = {"id": "default", "version": version, "until": 20}
     assert simulate([*long_job, scenario], *STUCK).code == CANNOT_TELL
     fails = {"kubelet": {"overrides": [{"match": {"owner": "Job"}, "neverPull": True}]}}
     assert simulate([*long_job, scenario | fails], *STUCK).code == 1
