@@ -157,8 +157,7 @@ kubelet:
     terminationGrace: >-
       Time from the pod's deletion until its containers exit, unless a preStop hook takes longer.
       When the grace period ends, they are killed with exit code 137. Version 1 ignores that limit.
-      In version 2, a command such as `sleep` ignores SIGTERM by default, but not if you set this
-      key.
+      A command such as `sleep` ignores SIGTERM by default, but not if you set this key.
     terminationExitCode: >-
       Exit code of containers that stop on SIGTERM. Because the default is nonzero, a pod that is
       deleted normally can have the phase Failed just before it is removed.

@@ -30,6 +30,7 @@ ARITHMETIC = r"""\$\(\([\w${} +*/%-]*+\)\) | \$\(expr[ ][\w${} +/%-]*+\)"""
 REFERENCE = re.compile(r"\$\$|\$\(([^()$]*+)\)")
 _VARIABLE = re.compile(r"\$\$|\$(\w++)|\$\{(\w++)\}")
 _NAME = re.compile(r"\$\{?#?([A-Za-z_]\w*+)")
+_COMMAND_FIELDS = "command", "args", "lifecycle", "startupProbe", "readinessProbe", "livenessProbe"
 _PARAMETER = re.compile(r"\$\$|\$([0-9]|\w++)|\$\{#?(\w++)(?:(:?[-=+?])([^}]*+))?")
 _SET_OUTSIDE_THE_SPEC = re.compile(
     r"""0|_|HOME|HOSTNAME|IFS|LINENO|OPTIND|PATH|PPID|PS4|PWD|SHLVL|S?RANDOM|SECONDS|SHELL(OPTS)?
@@ -49,7 +50,7 @@ def variables_of(container: Container, job_index: str) -> Variables:
     """Return the environment variables that have a literal value or the pod's completion index.
 
     Any other variable that is certainly set has a reference to itself, so it stays unexpanded.
-    So does one that the command reads, and that ``envFrom`` could supply.
+    So does one that the command, a hook or a probe reads, and that ``envFrom`` could supply.
     """
     found: dict[str, str] = {}
     for entry in container.extra.get("env") or ():
@@ -62,10 +63,9 @@ def variables_of(container: Container, job_index: str) -> Variables:
         elif not any(value_at(ref, "optional") for ref in (source or {}).values()):
             found[name] = f"$({name})"
     prefixes = tuple(source.get("prefix") or "" for source in container.extra.get("envFrom") or ())
-    for word in [*(container.extra.get("command") or ()), *(container.extra.get("args") or ())]:
-        for name in _NAME.findall(word):
-            if name.startswith(prefixes):
-                found.setdefault(name, f"$({name})")
+    for name in _NAME.findall(str([container.extra.get(field) for field in _COMMAND_FIELDS])):
+        if name.startswith(prefixes):
+            found.setdefault(name, f"$({name})")
     return found
 
 
