@@ -219,7 +219,9 @@ def _moved_definitions(edit: Edit, target: Edition) -> str:
     homes = {name: cell for cell in exported for name in names_in(cell)}
     staying = {name for cell in exported if cell.id == edit.cell.id for name in names_in(cell)}
     moved: dict[Cell, list[str]] = {}
-    for name in sorted(names_in(edit.cell) & homes.keys() - staying):
+    # A definition that only the reader has put there, as in a feature's cell, has not moved.
+    had = names_in(replace(edit.cell, source=edit.base))
+    for name in sorted(names_in(edit.cell) & had & homes.keys() - staying):
         moved.setdefault(homes[name], []).append(name)
     return "".join(
         f" Make an edit to {', '.join(names)} in {cell.filename} instead."
