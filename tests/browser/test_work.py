@@ -258,6 +258,8 @@ def test_a_pass_and_the_readers_place_are_remembered(under_a_sub_path):
 @pytest.mark.full
 def test_a_whole_check_is_remembered_until_its_code_changes(under_a_sub_path):
     reader = under_a_sub_path
+    reader.open(6, python=False)
+    reader.cell("your-expectations").code.fill(CREATIONS_SATISFIED)
     reader.open(7)
     assert "follows" not in reader.cell("closing-stories").root.inner_text()
     feature = reader.unfold("feature-events")
