@@ -214,3 +214,21 @@ def test_a_project_has_the_managers_tests_and_can_accept_a_broken_rule(export):
     assert outcome() == ["failed"]
     tests.write_text(tests.read_text().replace("ED = {}", 'ED = {"job.backs_off": "mine"}'))
     assert outcome() == ["xfailed"]
+
+
+def test_the_guides_git_commands_merge_an_export_despite_ignored_files(export, monkeypatch):
+    guide = (FOLDER / "guides/upgrade.md").read_text(encoding="utf-8")
+    (commands,) = re.findall(r"(?s)```sh\nkcm-lite export .*?\n(.*?)```", guide)
+    for folder, line in ("project", "MINE = 1"), ("new-export", "MINE = 2"):
+        assert export(notebooks(line), "--source", "--output", folder)[0] == 0
+    monkeypatch.setenv("GIT_CONFIG_GLOBAL", os.devnull)
+    script = f"""
+        git init && git config user.name Test && git config user.email test@example.com
+        echo wheels/ > .git/info/exclude
+        git add . && git commit -m Export && git branch exports
+        touch mine.py && git add . && git commit -m Edit && touch .env
+        {commands}"""
+    subprocess.run(["sh", "-c", script], cwd="project", check=True)
+    files = subprocess.check_output(["git", "ls-files"], cwd="project", text=True).split()
+    assert "mine.py" in files and ".env" not in files
+    assert "MINE = 2" in Path("project/my_manager/pods.py").read_text(encoding="utf-8")
