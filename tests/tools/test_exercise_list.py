@@ -33,3 +33,11 @@ def test_an_authors_exercise_is_listed(tmp_path, cell_id, adopt):
 @pytest.mark.parametrize(("cell_id", "adopt"), [("job-scratch", True), ("1a2b3c4d", False)])
 def test_a_readers_own_check_is_not_listed(tmp_path, cell_id, adopt):
     assert listed(tmp_path, cell_id, adopt) == EXERCISES
+
+
+def test_the_export_writes_the_list(tmp_path, monkeypatch):
+    for step in "outdated_files", "outdated_outlines", "outdated_images":
+        monkeypatch.setattr(stamp, step, lambda *_: {})
+    monkeypatch.setattr(editions, "EXERCISES", path := tmp_path / "exercises.json")
+    assert stamp.run(check=False) == 0
+    assert {Exercise(*row) for row in json.loads(path.read_bytes())} == set(EXERCISES)

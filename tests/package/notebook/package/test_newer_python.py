@@ -1,12 +1,14 @@
-"""The loader on Python 3.15, which has lazy imports and explains a missing module."""
+"""The reader's package on Python 3.15, which has lazy imports and explains a missing module."""
 
 import sys
 import traceback
 
 import pytest
 
+from kcm_lite.notebook.downloads import download
 from kcm_lite.notebook.package import loading
 from kcm_lite.workbook.cells import Cell
+from kcm_lite.workbook.workbook import Workbook
 
 
 def cells_of(**sources):
@@ -37,3 +39,10 @@ def test_a_name_from_a_lazy_import_is_the_definition_itself():
         assert package.names["Config"] is sys.modules["my_manager.options"].Config
         assert sys.modules["my_manager.job"].Config is package.names["Config"]
         assert package.patches() == []
+
+
+def test_a_download_lists_an_edit_without_a_warning_about_newer_syntax(capsys):
+    book, cells = (list(cells_of(job=f"BACKOFF_BASE = {seconds}")) for seconds in (10, 3))
+    download.print_edits(Workbook(cells, book), place=str, offer_to_repeat=print)
+    listed = "Edited cells in the package:\n  <chapter 1, cell job> in job.py\n"
+    assert capsys.readouterr().out == listed
