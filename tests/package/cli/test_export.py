@@ -231,4 +231,5 @@ def test_the_guides_git_commands_merge_an_export_despite_ignored_files(export, m
     subprocess.run(["sh", "-c", script], cwd="project", check=True)
     files = subprocess.check_output(["git", "ls-files"], cwd="project", text=True).split()
     assert "mine.py" in files and ".env" not in files
+    assert any(name.startswith("wheels/") for name in files)
     assert "MINE = 2" in Path("project/my_manager/pods.py").read_text(encoding="utf-8")
